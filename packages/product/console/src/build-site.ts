@@ -37,7 +37,7 @@ const sourcePatterns = [
   'packages/sidecars/gateway/src/{config/names,sites/protocol,sites/try-periods,status/rows}.ts',
   'packages/transactions/tx/src/admin/manual-steps.ts',
   'packages/work/durable/src/{core/step-key,protocol/full-name,text}.ts',
-  'packages/work/mq/src/{admin/leftover-api,half-api,protocol/topic-name}.ts',
+  'packages/work/mq/src/{admin/*-api,half-api,protocol/topic-name}.ts',
   'packages/work/scheduler/src/statuses.ts',
   'packages/work/workflow/src/{bulk-outcomes,external/format,job}.ts',
 ]

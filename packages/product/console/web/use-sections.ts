@@ -18,7 +18,7 @@ export function useSections(): readonly LoadedSection[] {
 /**
  * Translates an English message of a module, if its section has a text for `key`. Values are
  * translated too: `{ choice: 'undo' }` uses the key `choice.undo`. A message without a key, and the
- * value `reason`, are looked up in the catalogs.
+ * values `reason` and `remedy`, are looked up in the catalogs.
  */
 export type TranslateModuleMessage = (
   source: { readonly module: string; readonly message: string },
@@ -40,7 +40,10 @@ export function useModuleMessage(): TranslateModuleMessage {
     const translatedValues = Object.entries(values).map(([name, value]) => [
       name,
       typeof value === 'string'
-        ? t.orElse(name === 'reason' ? t.text(value) : value, `${name}.${value}`)
+        ? t.orElse(
+            name === 'reason' || name === 'remedy' ? t.text(value) : value,
+            `${name}.${value}`,
+          )
         : value,
     ])
     return rephrase(t.orElse(inEnglish, key, Object.fromEntries(translatedValues) as MessageValues))

@@ -10,6 +10,7 @@ import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { accountMethods } from './accounts/api.ts'
 import { leftoverMethods } from './admin/leftover-api.ts'
+import { pauseMethods } from './admin/pause-api.ts'
 import { halfMethods } from './half-api.ts'
 import { toStoredTopic } from './protocol/topic-name.ts'
 
@@ -53,6 +54,8 @@ export const GroupView = v.object({
   readyCount: number,
   readyMs: number,
   acknowledgedTotal: number,
+  /** Present if an operator has paused the group, or closed the topic to consumers. */
+  pausedBy: v.optional(v.picklist(['group', 'topic'])),
   consumerCount: number,
   /** The first 20 consumers. */
   consumers: strings,
@@ -93,6 +96,8 @@ export const TopicView = v.object({
   messageTotal: number,
   /** The queues that remoting clients see. Servers before 0.4.0 omit it, and have 8. */
   queueCount: v.optional(number),
+  /** Present if an operator has restricted the topic's `perm`. */
+  closedTo: v.optional(v.picklist(['producers', 'consumers', 'both'])),
   groupCount: number,
   delayedCount: number,
   halfCount: number,
@@ -446,6 +451,7 @@ export const mqApi = defineContract('settee.Mq', {
     request: v.object({ ...topicFields, count: whole('Number of queues, from 1 to 256.') }),
     response: v.object({ queueCount: number, previousCount: v.nullable(number) }),
   }),
+  ...pauseMethods,
   ...leftoverMethods,
   store: method({
     http: 'GET /store',

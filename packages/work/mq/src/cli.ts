@@ -9,7 +9,7 @@ import { pruneCommand } from './cli/leftovers.ts'
 import { halfCommands } from './cli/halves.ts'
 import { moveCommand, renderStore } from './cli/move.ts'
 import { renderDamagedFiles, renderLost } from './cli/render-damage.ts'
-import { renderDeadLetters, renderGroups, renderMessage } from './cli/render.ts'
+import { describeClosure, renderDeadLetters, renderGroups, renderMessage } from './cli/render.ts'
 import { renderMessageDetail, renderReplicas, renderTopic } from './cli/render.ts'
 import { tailCommand } from './cli/tail.ts'
 import { toWrittenTopic } from './protocol/topic-name.ts'
@@ -46,6 +46,8 @@ export const cli: ModuleCli<Methods> = {
             'last message': (one) => formatInstant(one.lastAt),
           },
           empty: 'No topics.',
+          footnote: (one) =>
+            one.closedTo && `${quoteName(toWrittenTopic(one.topic))} is ${describeClosure(one)}`,
         }),
     },
     topic: { name: 'show', deprecatedNames: ['topic'], render: renderTopic },
@@ -115,6 +117,14 @@ export const cli: ModuleCli<Methods> = {
         (queueCount > (previousCount ?? queueCount)
           ? '\nOrder keys with stored messages keep their queues.'
           : ''),
+    },
+    resume: {
+      render: ({ isChanged }, { group }) =>
+        `The group ${quoteName(group)} ${isChanged ? 'is no longer' : 'was not'} paused.`,
+    },
+    open: {
+      render: ({ isChanged }, { topic }) =>
+        `The topic ${quoteName(topic)} ${isChanged ? 'is open. Remoting clients notice within a minute' : 'was already open'}.`,
     },
     ...accountCommands,
     ...halfCommands,

@@ -28,3 +28,14 @@ export const replicaLabels = {
   'replica.behind': 'Behind',
   'replica.away': 'Unreachable',
 } as const
+
+/** The kinds of incidents that stay until an operator dismisses them. */
+export const reportKinds = [
+  'released',
+  'releasedFailures',
+  'returned',
+  'expired',
+  'evicted',
+  'givenUp',
+  'deadExpired',
+] as const

@@ -23,6 +23,31 @@ export const mqMessages = defineMessageCatalog({
     former: ['each search goes further back'],
   },
 
+  // What incidents and refusals advise.
+  'mq.groupPaused': { text: 'an operator has paused group "{group}"; resume it with `{command}`' },
+  'mq.closedToConsumers': {
+    text: 'an operator has closed topic "{topic}" to consumers; open it with `{command}`',
+  },
+  'mq.closedToProducers': {
+    text: 'an operator has closed topic "{topic}" to producers; open it with `{command}`',
+  },
+  'mq.inspectUnpublished': { text: 'look at its delayed and half messages with `{command}`' },
+  'mq.catchUp': {
+    text: 'let group "{group}" catch up, or run `{command}` if it is no longer used',
+  },
+  'mq.catchUpBeforeRelease': {
+    text: 'let group "{group}" catch up before the queue releases it, or run `{command}` if it is no longer used',
+  },
+  'mq.pruneFamily': {
+    text: "list the unused ones with `settee mq prune '{family}' --dry-run` and then remove them",
+  },
+  'mq.decideHalves': { text: 'decide them with `settee mq halves` and `settee mq end-halves`' },
+  'mq.recallDelayed': { text: 'recall those that are obsolete' },
+  'mq.endDeadLetters': { text: 'redrive or discard what `{command}` lists' },
+  'mq.stopConsumers': { text: 'stop the consumers that it does not need' },
+  'mq.stopClients': { text: 'shut down the clients that it no longer uses' },
+  'mq.stopTransfers': { text: 'copy no further topics of it' },
+
   // The reasons why an attempt failed. The first three mark a message as a suspect, so
   // core/suspects.ts depends on the text of `mq.leaseExpired` (kit's `expiredReason`) and on the
   // prefix of the two `mq.consumerLost…` texts.

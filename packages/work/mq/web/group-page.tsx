@@ -29,6 +29,7 @@ import { Notices } from './notices.tsx'
 import { pageMessages } from './page-messages.ts'
 import { useMessageColumns } from './components.tsx'
 import { GroupLabel } from './queue-card.tsx'
+import { Pauses } from './pauses.tsx'
 
 /** The maximum number of items that the API returns in one response. */
 const maxShownCount = 500
@@ -46,12 +47,13 @@ export function GroupPage({ fields: { topic = '', group = '' } }: PageProps): Re
         <span className="mq-name">{toWrittenTopic(topic)}</span>
       </BackLink>
       <Found query={useAnswer(mq, 'topic', { topic })}>
-        {({ groups }) => {
-          const view = groups.find((one) => one.group === group)
+        {(detail) => {
+          const view = detail.groups.find((one) => one.group === group)
           if (view === undefined) return <EmptyState title={t('noGroup', { topic, group })} />
           return (
             <>
               <Head view={view} />
+              <Pauses topic={detail} group={view} />
               <Notices topic={topic} group={group} />
               {view.deadCount === 0 ? null : <DeadLetters key={`${topic} ${group}`} view={view} />}
               {view.failures.length === 0 ? null : <Failures view={view} />}

@@ -3,20 +3,39 @@ import { defineMessages, translateCatalog } from '@settee/console/internal/messa
 import { mqMessages } from '../src/message-catalog.ts'
 import { cardTexts } from './card-texts.ts'
 
+/** What the shared limits count. */
+const unitsInChinese = {
+  'unit.topics': '个主题',
+  'unit.subscriptions': '个订阅',
+  'unit.half messages': '条未提交消息',
+  'unit.delayed messages': '条定时消息',
+  'unit.pending messages': '条待处理消息',
+  'unit.MiB of unfinished messages': 'MiB 堆积',
+  'unit.transfers between sites': '个跨站点传输',
+  'unit.waiting pulls': '个等待中的拉取',
+  'unit.waiting receives': '个等待中的接收',
+  'unit.waiting broadcast consumers': '个等待中的广播消费者',
+  'unit.mq clients': '个客户端',
+  'unit.remoting clients': '个 remoting 客户端',
+  'unit.rocketmq clients': '个 gRPC 客户端',
+}
+
 export const queueMessages = defineMessages(
   cardTexts.en,
   cardTexts.zh,
   {
+    ...unitsInChinese,
     'incident.dead':
-      '{group} 有 {count} 条来自 {topic} 的死信（主要原因：{reason}）；请排除原因后执行 settee mq redrive {topic} {group}',
+      "{group} 有 {count} 条来自 {topic} 的死信（主要原因：{reason}）；请排除原因后执行 settee mq redrive '{topic}' '{group}'",
     'incident.jammed':
       '{group} 收不到 {topic} 的新消息：已有 {count} 条失败或被其阻塞；请排除原因，并重新投递或丢弃死信',
     'incident.unserved':
       '{group} 没有消费者，{topic} 的 {count} 条消息在等待；请启动消费者，如已弃用则取消订阅',
+    'incident.paused': '{group} 收不到 {topic} 的 {count} 条消息：{remedy}',
     'incident.renamed':
-      '新消费组 {group} 正在等待：它会再次收到 {former} 已处理的 {topic} 消息。若应用只是改名，请把 consume() 的 group 设为 {former}；若是新应用，请执行 settee mq subscribe {topic} {group}',
+      "新消费组 {group} 正在等待：它会再次收到 {former} 已处理的 {topic} 消息。若应用只是改名，请把 consume() 的 group 设为 {former}；若是新应用，请执行 settee mq subscribe '{topic}' '{group}'",
     'incident.doubling':
-      '新消费组 {group} 收到了 {former} 也收到过的 {topic} 消息。若应用只是改名，这些工作会重复执行：请停止它，并把 consume() 的 group 设为原来的名称；若是新应用，请执行 settee mq subscribe {topic} {group}',
+      "新消费组 {group} 收到了 {former} 也收到过的 {topic} 消息。若应用只是改名，这些工作会重复执行：请停止它，并把 consume() 的 group 设为原来的名称；若是新应用，请执行 settee mq subscribe '{topic}' '{group}'",
     'incident.unsubscribed':
       '{topic} 的 {count} 条消息没有消费组，到期后会被清理；请启动消费者，如不再需要则删除该主题',
     'incident.overdue':
@@ -24,12 +43,12 @@ export const queueMessages = defineMessages(
     'incident.targetHangs':
       '消费组 {group} 的目标 {target} 未及时响应，{topic} 的消息都在等待；请检查该服务，队列会自动重试',
     'incident.undecided':
-      '{topic} 的 {count} 条事务消息尚未被生产者提交或回滚；请启动生产者，或执行 settee mq end-half 手动处理',
+      '{topic} 的 {count} 条事务消息尚未被生产者提交或回滚；请启动生产者，或用 settee mq halves 列出后以 settee mq end-half 或 end-halves 处理',
     'incident.full': '队列已拒收消息：“{shortage}”',
     'incident.topicFull':
-      '{topic} 已拒收消息：堆积已达到它在 --mq.retention-size 中的份额；“{remedy}”',
-    'incident.topicNearlyFull': '{topic} 的堆积接近上限，即将拒收消息；“{remedy}”',
-    'incident.diskNearlyFull': '堆积即将占满磁盘，{topic} 占用最多；“{remedy}”',
+      '{topic} 已拒收消息：堆积已达到它在 --mq.retention-size 中的份额；{remedy}',
+    'incident.topicNearlyFull': '{topic} 的堆积接近上限，即将拒收消息；{remedy}',
+    'incident.diskNearlyFull': '堆积即将占满磁盘，{topic} 占用最多；{remedy}',
     'incident.released':
       '{topic} 的闲置消费组 {group} 已被释放，{count} 条消息及后续消息不再为其保留；确认后请执行 settee mq dismiss',
     'incident.releasedFailures':
@@ -49,9 +68,9 @@ export const queueMessages = defineMessages(
     'incident.deadExpired':
       '{group} 在 {topic} 的 {count} 条死信已过期并被丢弃；确认后请执行 settee mq dismiss',
     'incident.limitNear':
-      '{setting} 的用量为 {total}，上限为 {limit}；{owner} 占用 {owned}，将最先被拒绝；请清理（“{remedy}”）或调高上限',
+      '队列已有 {total} {unit}，上限为 {limit}；{owner} 占用 {owned}，将最先被拒绝；{remedy}，或调高 {setting}',
     'incident.limitReached':
-      '{setting} 的用量为 {total}，上限为 {limit}；{owner} 占用 {owned}，已无法新增；请清理（“{remedy}”）或调高上限',
+      '队列已有 {total} {unit}，上限为 {limit}；{owner} 占用 {owned}，已无法新增；{remedy}，或调高 {setting}',
     'incident.problem': '队列故障：“{problem}”；排除原因后会自动恢复',
     'incident.oneCopy':
       '队列仅剩 {nodes} 上的一个同步副本，该磁盘故障将导致消息丢失；请再启动一个节点，或用 --cluster.single 运行单机服务端',
@@ -103,6 +122,14 @@ export const queueMessages = defineMessages(
     'change.subscribe': '为 {group} 订阅了 {topic}',
     'change.unsubscribe': '取消了 {group} 对 {topic} 的订阅',
     'change.declare': '声明了主题 {topic}',
+    'change.setQueues': '把 {topic} 的队列数设为 {count}',
+    'change.resume': '恢复了消费组 {group}',
+    'change.open': '开放了主题 {topic}',
+    'change.updateTopic': '配置了主题 {topic}',
+    'change.deleteTopic': '删除了主题 {topic}',
+    'change.updateSubGroup': '配置了消费组 {group}',
+    'change.deleteSubGroup': '删除了消费组 {group}',
+    'change.resetOffsetByTime': '重置了 {group} 在 {topic} 的消费位点',
     'change.prune': '清理了 {family} 的闲置消费组和主题',
     'change.dismiss': '关闭了消息释放的事件',
     'change.remove': '删除了主题 {topic}',
@@ -117,6 +144,19 @@ export const queueMessages = defineMessages(
     'mq.messageNotFoundYet':
       '暂未在 {name} 中找到消息 {id}，还有 {count} 条未搜索；请重试以搜索更早的消息',
     'mq.searchIncomplete': '再次搜索可继续查找更早的消息',
+    'mq.groupPaused': '运维人员已暂停消费组 {group}；可执行 {command} 恢复',
+    'mq.closedToConsumers': '运维人员已禁止消费主题 {topic}；可执行 {command} 开放',
+    'mq.closedToProducers': '运维人员已禁止向主题 {topic} 发送；可执行 {command} 开放',
+    'mq.inspectUnpublished': '请执行 {command} 查看其定时消息和未提交消息',
+    'mq.catchUp': '请让消费组 {group} 消化堆积，如已弃用则执行 {command}',
+    'mq.catchUpBeforeRelease': '请在消费组 {group} 被释放前让它消化堆积，如已弃用则执行 {command}',
+    'mq.pruneFamily': "请执行 settee mq prune '{family}' --dry-run 列出闲置项并删除",
+    'mq.decideHalves': '请用 settee mq halves 和 settee mq end-halves 提交或回滚',
+    'mq.recallDelayed': '请撤回不再需要的消息',
+    'mq.endDeadLetters': '请重新投递或丢弃 {command} 列出的死信',
+    'mq.stopConsumers': '请停止多余的消费者',
+    'mq.stopClients': '请关闭不再使用的客户端',
+    'mq.stopTransfers': '请不要再复制该系列的其他主题',
     'mq.leaseExpired': '消费者未及时确认',
     'mq.consumerLost': '消费者已失联：{error}',
     'mq.consumerLostWithOthers': '消费者已失联，可能由其他消息导致',

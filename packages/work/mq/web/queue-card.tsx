@@ -74,13 +74,15 @@ export function QueueCard(): ReactNode {
 /** Ordered from worst to best. */
 const tones = {
   dead: 'bad',
+  paused: 'waiting',
   unserved: 'waiting',
   behind: 'waiting',
   idle: 'waiting',
   fine: 'good',
 } as const
 
-function healthOf({ deadCount, consumerCount, lagMs }: GroupView): keyof typeof tones {
+function healthOf({ deadCount, consumerCount, lagMs, pausedBy }: GroupView): keyof typeof tones {
+  if (pausedBy) return 'paused'
   if (deadCount > 0) return 'dead'
   if (lagMs >= behindMs) return consumerCount === 0 ? 'unserved' : 'behind'
   return consumerCount === 0 ? 'idle' : 'fine'

@@ -25,6 +25,7 @@ import { messageLink, mq } from './api.ts'
 import { Notices } from './notices.tsx'
 import { pageMessages } from './page-messages.ts'
 import { GroupTable, Preview, TimeField, useMessageColumns } from './components.tsx'
+import { Pauses } from './pauses.tsx'
 
 const pageLength = 20
 
@@ -38,6 +39,7 @@ export function TopicPage({ fields: { topic = '', from = '' } }: PageProps): Rea
         {(detail) => (
           <>
             <Head detail={detail} />
+            <Pauses topic={detail} />
             <Notices topic={topic} />
             <Panel title={t('groups')}>
               {detail.groupCount === 0 ? (

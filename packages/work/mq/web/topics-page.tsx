@@ -4,6 +4,7 @@ import {
   CodeSnippet,
   EmptyState,
   follow,
+  Label,
   linkTo,
   Loaded,
 } from '@settee/console/internal/web'
@@ -19,7 +20,7 @@ import type { TopicView } from '../src/api.ts'
 import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { mq, topicLink } from './api.ts'
 import { Replicas } from './replicas.tsx'
-import { Notices } from './notices.tsx'
+import { DismissReports, Notices } from './notices.tsx'
 import { pageMessages } from './page-messages.ts'
 import { GroupTable } from './components.tsx'
 import { worstFirst } from './queue-card.tsx'
@@ -35,6 +36,7 @@ export function TopicsPage({ fields: { text = '' } }: PageProps): ReactNode {
     <>
       <PageHead title={t('nav')} hint={t('hint')} />
       <Notices />
+      <DismissReports />
       <Loaded query={useAnswer(mq, 'topics')}>
         {(topics) =>
           topics.length === 0 ? (
@@ -101,6 +103,7 @@ function useColumns(): readonly Column<TopicView>[] {
   const now = useServerNow()
   const numberColumns = [
     ['messageTotal', format.count],
+    ['queueCount', format.count],
     ['groupCount', format.count],
     ['delayedCount', format.count],
     ['halfCount', format.count],
@@ -117,6 +120,13 @@ function useColumns(): readonly Column<TopicView>[] {
           <Breakable text={toWrittenTopic(one.topic)} />
         </a>
       ),
+    },
+    {
+      key: 'state',
+      title: t('state'),
+      place: 'mark',
+      render: ({ closedTo }) =>
+        closedTo ? <Label tone="waiting">{t(`closedTo.${closedTo}`)}</Label> : null,
     },
     ...numberColumns.map(([key, formatValue]): Column<TopicView> => ({
       key,

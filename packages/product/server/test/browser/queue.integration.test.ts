@@ -1,9 +1,10 @@
 // covers: mq
 /**
- * Tests in a real Chromium, with a real consumer, that a dead letter is found, read and redriven.
+ * Tests in a real Chromium that dead letters, pauses and limits are found and resolved.
  */
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
+import { connect } from 'node:net'
 import { test } from 'node:test'
 import { createApp } from '@settee/boot'
 import { consume, producer, queueSettings, topic } from '@settee/mq'
@@ -55,5 +56,59 @@ test('a dead letter raises an incident, is redriven after the fix, and can be re
   await mailAgainBy('Replay', 'Up to 1 message will be delivered again')
   await page.goto(`${url}/#/incidents`)
   await page.getByText('No incidents').waitFor()
+  assert.deepEqual(browser.complaints, [])
+})
+
+/** Sends one request of RocketMQ's remoting protocol, as `mqadmin` does. */
+async function administer(
+  address: string,
+  code: number,
+  extFields: object,
+  body = {},
+): Promise<void> {
+  const header = JSON.stringify({
+    code,
+    extFields,
+    flag: 0,
+    opaque: 1,
+    language: 'JAVA',
+    version: 0,
+  })
+  const frame = Buffer.concat([Buffer.alloc(8), Buffer.from(header + JSON.stringify(body))])
+  frame.writeUInt32BE(frame.length - 4)
+  frame.writeUInt32BE(header.length, 4)
+  const socket = connect(Number(address.split(':')[1]), '127.0.0.1')
+  socket.write(frame)
+  const [response] = await once(socket, 'data')
+  socket.destroy()
+  assert.match(String(response), /"code":0/)
+}
+
+test('another operator sees and ends what mqadmin has stopped, with advice in Chinese', async () => {
+  await using stack = new AsyncDisposableStack()
+  const argv = ['--remoting.enabled', '--mq.max-topics=1']
+  const plane = await startControlPlane(stack, createControlPlane(), { argv })
+  const [updateTopic, updateGroup, resetOffsets] = [17, 200, 222]
+  const address = plane.addressOf('remoting')
+  await administer(address, updateTopic, { topic: 'orders', perm: '2' })
+  await administer(address, updateGroup, {}, { groupName: 'mail', consumeEnable: false })
+  await administer(address, resetOffsets, { topic: 'orders', group: 'mail', timestamp: '1' })
+  const browser = await openTestBrowser()
+  stack.defer(() => browser.close())
+  const page = await browser.openPage({ viewport: narrow, locale: 'zh-CN' })
+  await page.goto(`${plane.url}/#/topics`)
+  await page.getByText(/1 个主题.*请执行 settee mq prune 'orders'/).waitFor()
+  await page.getByText('禁止消费').waitFor()
+  await page.getByRole('link', { name: 'mail' }).click()
+  for (const name of ['恢复消费', '开放主题']) {
+    await page.getByText('已暂停', { exact: true }).waitFor()
+    await assertNoHorizontalScrolling(page, 'a paused group')
+    await page.getByRole('button', { name }).click()
+    await page.locator('dialog input').fill('Ada')
+    await page.locator('dialog textarea').fill('the maintenance is over')
+    await page.click('dialog [type=submit]')
+    await page.locator('dialog').waitFor({ state: 'detached' })
+  }
+  await page.getByText('无消费者').waitFor()
   assert.deepEqual(browser.complaints, [])
 })

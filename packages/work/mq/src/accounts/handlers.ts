@@ -35,7 +35,8 @@ export function createAccountHandlers(
         .join('\n')
       return text.length > maxLoggedLength ? `${text.slice(0, maxLoggedLength)}…` : text
     }
-    call.describe({ before: list('before'), after: list('after') })
+    const message = `changed the RocketMQ accounts, of which there are now ${after.accounts.length}`
+    call.describe({ message, before: list('before'), after: list('after') })
     return changes
   }
   return {

@@ -5,6 +5,7 @@ import { oneLine, several } from '@settee/kit/internal'
 import type { accountMethods } from '../accounts/api.ts'
 import type { mqApi, TopicView } from '../api.ts'
 import type { ReplicatedQueue } from '../replication/replicated-queue.ts'
+import { closureOf } from '../core/operator-options.ts'
 import { checkRange } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
 import { badOption, mqError } from '../errors.ts'
@@ -14,6 +15,7 @@ import type { DamageMonitor } from '../server/damage-monitor.ts'
 import { countAhead } from '../server/recount-ahead.ts'
 import { leftoverHandlers } from './leftover-handlers.ts'
 import { detailOf, listMessages, offsetOf, readAt } from './messages.ts'
+import { pauseHandlers } from './pause-handlers.ts'
 import { queueHandlers } from './queue-handlers.ts'
 import { Search } from './search.ts'
 import { timelineOf } from './timeline.ts'
@@ -43,6 +45,7 @@ export function createHandlers(
     ...queueHandlers(broker, cluster),
     ...groupActions(broker),
     ...subscriptionHandlers(broker, monitor),
+    ...pauseHandlers(broker),
     ...leftoverHandlers(broker),
     ...quarantineHandler(damage),
   }
@@ -123,6 +126,7 @@ function topicHandlers(
     topic: topic.name,
     messageTotal: topic.end,
     queueCount: topic.queues.count,
+    closedTo: closureOf(state, topic.name),
     groupCount: topic.subscriptions.size,
     delayedCount: topic.delayedCount,
     halfCount,

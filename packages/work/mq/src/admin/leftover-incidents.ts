@@ -6,6 +6,9 @@ import type { Broker } from '../server/broker.ts'
 import { countLimitOf, listCounted, ownerOf } from '../server/leftovers/name-limits.ts'
 import { describeReport } from '../server/leftovers/release-reports.ts'
 import { shareIncidents, warningRatio } from '../server/shares.ts'
+import { describePause, subscriptionPauseOf } from '../core/operator-options.ts'
+import { suggestCommand } from '../core/suggested-command.ts'
+import { mqMessages } from '../message-catalog.ts'
 
 type QueueIncident = Omit<Incident, 'module'>
 
@@ -66,16 +69,24 @@ function* spaceIncidents(broker: Broker): Generator<QueueIncident> {
 }
 
 /** Names what holds most of a topic's unfinished messages. */
-export function describeRemedy({ leftovers, retention }: Broker, topic: Topic): string {
+export function describeRemedy({ leftovers, retention, state }: Broker, topic: Topic): string {
   const countOf = ({ cursor, heldFrom, leases }: Subscription): number =>
     Math.max(topic.end - Math.max(cursor, heldFrom), 0) + leases.size
   const [slowest] = [...topic.subscriptions.values()].toSorted(
     (one, other) => countOf(other) - countOf(one),
   )
   if (slowest === undefined || 2 * topic.heldBytes > retention.backlogBytesOf(topic))
-    return `look at its delayed and half messages with \`settee mq show ${topic.name}\``
-  const note = leftovers.mayRelease(slowest) ? ' before the queue releases it' : ''
-  return `let group "${slowest.group}" catch up${note}, or run \`settee mq unsubscribe ${topic.name} ${slowest.group}\` if it is no longer used`
+    return mqMessages.format('mq.inspectUnpublished', {
+      command: suggestCommand('show', topic.name),
+    })
+  const { group } = slowest
+  const pausedBy = subscriptionPauseOf(state, slowest)
+  if (pausedBy !== undefined) return describePause(pausedBy, topic.name, group)
+  const code = leftovers.mayRelease(slowest) ? 'mq.catchUpBeforeRelease' : 'mq.catchUp'
+  return mqMessages.format(code, {
+    group,
+    command: suggestCommand('unsubscribe', topic.name, group),
+  })
 }
 
 function toMebibytes(sizeBytes: number): number {

@@ -11,6 +11,8 @@ import { entryAt } from '../core/topic-index.ts'
 import type { Broker } from '../server/broker.ts'
 import { describeRemedy, leftoverIncidents } from './leftover-incidents.ts'
 import { findFailureWarning, limitIncidents } from './limit-incidents.ts'
+import { describePause, subscriptionPauseOf } from '../core/operator-options.ts'
+import { suggestCommand } from '../core/suggested-command.ts'
 
 type QueueIncident = Omit<Incident, 'module'>
 
@@ -64,7 +66,8 @@ export class QueueMonitor {
       // A consumer that does not use long polling is rarely waiting when the sample is taken, so
       // only the delivery count shows that it exists.
       const hasProgressed = subscription.lag === 0 || totals.delivered !== samples.served.count
-      if (hasProgressed || this.#broker.consumersOf(subscription).size > 0) {
+      const isPaused = subscriptionPauseOf(state, subscription) !== undefined
+      if (hasProgressed || (!isPaused && this.#broker.consumersOf(subscription).size > 0)) {
         samples.served = { atMs: store.steadyMs, count: totals.delivered }
       }
       const page = topic.pageFrom(cursor)
@@ -94,6 +97,7 @@ export class QueueMonitor {
       if (phase === 'ready' || phase === 'leased' || phase === 'waiting') counts[phase]++
     }
     const consumers = [...this.#broker.consumersOf(subscription)].toSorted()
+    const pausedBy = subscriptionPauseOf(this.#broker.state, subscription)
     return {
       topic: topic.name,
       group,
@@ -108,6 +112,7 @@ export class QueueMonitor {
       consumerCount: consumers.length,
       consumers: consumers.slice(0, maxNamedConsumers),
       failures,
+      ...(pausedBy && { pausedBy }),
       ...policy,
       target: showTarget(policy.target),
     }
@@ -200,7 +205,7 @@ export class QueueMonitor {
 
   *#groupIncidents(subscription: Subscription): Generator<QueueIncident> {
     const { steadyMs } = this.#broker.store
-    const { group, leases, lag } = subscription
+    const { group, leases } = subscription
     const topic = subscription.topic.name
     const [firstDeadLetter] = leases.dead.values()
     if (firstDeadLetter !== undefined) {
@@ -209,7 +214,7 @@ export class QueueMonitor {
         reason === '' ? '' : ` (${count === 1 ? '' : 'most common reason: '}${reason})`
       const message =
         `group "${group}" has ${several(count, 'dead letter')} of topic "${topic}"${reasonSuffix}; ` +
-        `fix the cause, then run \`settee mq redrive ${topic} ${group}\``
+        `fix the cause, then run \`${suggestCommand('redrive', topic, group)}\``
       yield this.#incident('dead', { topic, group, count, reason }, message, firstDeadLetter.dueMs)
     }
     if (this.#isJammed(subscription)) {
@@ -240,9 +245,19 @@ export class QueueMonitor {
       const sinceMs = this.#broker.overdueSince(overdueTask)
       yield this.#incident('overdue', { topic, group, offset, consumer }, message, sinceMs)
     }
-    if (subscription.heldFrom === Infinity) return
+    if (subscription.heldFrom !== Infinity) yield* this.#waitIncidents(subscription)
+  }
+
+  /** Reports messages that wait for a consumer, or for the end of a pause. */
+  *#waitIncidents(subscription: Subscription): Generator<QueueIncident> {
     const { atMs } = this.#samplesOf(subscription).served
-    if (steadyMs - atMs >= incidentDelayMs && this.groupOf(subscription).readyCount > 0) {
+    if (this.#broker.store.steadyMs - atMs < incidentDelayMs) return
+    const { topic, group, lag, readyCount, pausedBy } = this.groupOf(subscription)
+    if (pausedBy !== undefined && lag > 0) {
+      const remedy = describePause(pausedBy, topic, group)
+      const message = `group "${group}" cannot receive ${several(lag, 'message')} of topic "${topic}": ${remedy}`
+      yield this.#incident('paused', { topic, group, count: lag, remedy }, message, atMs)
+    } else if (readyCount > 0) {
       const message =
         `group "${group}" has no consumer for ${several(lag, 'message')} of topic "${topic}"; ` +
         'start a consumer, or unsubscribe the group if it is no longer used'

@@ -16,6 +16,8 @@ import {
 import { quoteName, renderFields, renderTable, section } from '@settee/boot/internal/cli'
 import { printableLine, several, type ResponseOf } from '@settee/kit/internal'
 import type { GroupDelivery, GroupView, MessageDetail, MessageView, mqApi } from '../api.ts'
+import { describePause } from '../core/operator-options.ts'
+import { suggestCommand } from '../core/suggested-command.ts'
 import { deliveryLabels, replicaLabels } from '../labels.ts'
 import { toWrittenTopic } from '../protocol/topic-name.ts'
 
@@ -28,6 +30,7 @@ export function renderTopic(topic: Answer<'topic'>): string {
       topic: toWrittenTopic(topic.topic),
       messages: topic.messageTotal,
       queues: topic.queueCount ?? '',
+      access: describeClosure(topic),
       delayed: topic.delayedCount,
       half: topic.halfCount,
       'last message': formatInstant(topic.lastAt),
@@ -43,6 +46,13 @@ export function renderTopic(topic: Answer<'topic'>): string {
       }),
     ),
   )
+}
+
+/** Empty for an open topic. */
+export function describeClosure({ topic, closedTo }: Answer<'topics'>[number]): string {
+  if (closedTo === undefined) return ''
+  const clients = closedTo === 'both' ? 'producers and consumers' : closedTo
+  return `closed to ${clients}; to open it: ${suggestCommand('open', toWrittenTopic(topic))}`
 }
 
 export function renderDeadLetters(
@@ -66,13 +76,19 @@ export function renderDeadLetters(
   )
 }
 
-/** In a terminal, the body is cut to the width of a line. A pipe gets all of it. */
+/** In a terminal, the tag, keys and body are each cut to the width of a line. A pipe gets all. */
 export function renderMessage(message: MessageView): string {
   const { at, offset, tag, keys } = message
   const body = bodyOf(message).replaceAll(/\n\s*/g, ' ').trim()
-  const isLong = process.stdout.isTTY && body.length > lineWidth
-  const shown = isLong ? `${body.slice(0, lineWidth)}…` : body
-  const fields = [formatInstant(at), `@${offset}`, tag && `[${tag}]`, keys.join(), shown]
+  const cut = (text: string): string =>
+    process.stdout.isTTY && text.length > lineWidth ? `${text.slice(0, lineWidth)}…` : text
+  const fields = [
+    formatInstant(at),
+    `@${offset}`,
+    tag && `[${cut(tag)}]`,
+    cut(keys.join()),
+    cut(body),
+  ]
   return fields
     .filter((field) => field !== '')
     .join('  ')
@@ -91,7 +107,16 @@ export function renderGroups(groups: readonly GroupView[]): string {
       printableLine(`${quoteName(group)} in ${quoteName(toWrittenTopic(topic))}: ${one}`),
     ),
   )
-  return paragraphs(renderGroupTable(groups), section('Filters', filterLines.join('\n')))
+  const pauses = new Set(
+    groups.flatMap(({ pausedBy, topic, group }) =>
+      pausedBy ? `  ${describePause(pausedBy, toWrittenTopic(topic), group)}` : [],
+    ),
+  )
+  return paragraphs(
+    renderGroupTable(groups),
+    section('Paused', [...pauses].join('\n')),
+    section('Filters', filterLines.join('\n')),
+  )
 }
 
 function renderGroupTable(groups: readonly GroupView[]): string {

@@ -1,8 +1,11 @@
 /** What operators have set for topics and groups with `mqadmin`. Each is an attribute with JSON. */
 import { mqError } from '../errors.ts'
+import { mqMessages } from '../message-catalog.ts'
 import { wholeQueue } from './attributes.ts'
+import { siteGroupPrefix } from './position.ts'
 import type { QueueState } from './state.ts'
-import type { Policy } from './subscription.ts'
+import type { Policy, Subscription } from './subscription.ts'
+import { suggestCommand } from './suggested-command.ts'
 
 /** @format */
 export interface TopicOptions {
@@ -56,16 +59,42 @@ export function checkWritable(state: QueueState, topic: string): void {
   if ((topicOptionsOf(state, topic).perm & permBits.write) !== 0) return
   throw mqError(
     'SETTEE_MQ_FULL',
-    `an operator has closed topic "${topic}" to producers; open it with mqadmin updateTopicPerm -p 6`,
+    mqMessages.format('mq.closedToProducers', { topic, command: suggestCommand('open', topic) }),
     { details: { response: 'NO_PERMISSION', status: 'FORBIDDEN' } },
   )
 }
 
+export function closureOf(
+  state: QueueState,
+  topic: string,
+): 'producers' | 'consumers' | 'both' | undefined {
+  const { perm } = topicOptionsOf(state, topic)
+  if ((perm & permBits.write) === 0) return (perm & permBits.read) === 0 ? 'both' : 'producers'
+  return (perm & permBits.read) === 0 ? 'consumers' : undefined
+}
+
+/** Whose option keeps a group from getting the messages of a topic. */
+function pauseOf(state: QueueState, topic: string, group: string): 'group' | 'topic' | undefined {
+  if (groupOptionsOf(state, group)?.isPaused) return 'group'
+  return (topicOptionsOf(state, topic).perm & permBits.read) === 0 ? 'topic' : undefined
+}
+
+export function describePause(pausedBy: 'group' | 'topic', topic: string, group: string): string {
+  return pausedBy === 'group'
+    ? mqMessages.format('mq.groupPaused', { group, command: suggestCommand('resume', group) })
+    : mqMessages.format('mq.closedToConsumers', { topic, command: suggestCommand('open', topic) })
+}
+
 /** Returns the reason if a group must get no messages of a topic. */
 export function findPause(state: QueueState, topic: string, group: string): string | undefined {
-  if ((topicOptionsOf(state, topic).perm & permBits.read) === 0)
-    return `an operator has closed topic "${topic}" to consumers; open it with mqadmin updateTopicPerm -p 6`
-  if (groupOptionsOf(state, group)?.isPaused)
-    return `an operator has paused group "${group}"; resume it with mqadmin updateSubGroup -s true`
-  return undefined
+  const pausedBy = pauseOf(state, topic, group)
+  return pausedBy && describePause(pausedBy, topic, group)
+}
+
+/** A gateway reads its group's messages directly, so it is never paused. */
+export function subscriptionPauseOf(
+  state: QueueState,
+  { topic, group }: Subscription,
+): 'group' | 'topic' | undefined {
+  return group.startsWith(siteGroupPrefix) ? undefined : pauseOf(state, topic.name, group)
 }

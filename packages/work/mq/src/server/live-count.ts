@@ -2,6 +2,7 @@
 import { Tally } from '../core/tally.ts'
 import { mqError } from '../errors.ts'
 import { capacityOf, describeRefusal, type SharedLimit } from './shares.ts'
+import { mqMessages } from '../message-catalog.ts'
 
 type Wording = Omit<SharedLimit, 'limit' | 'total'>
 
@@ -51,7 +52,7 @@ export function countWaiting(store: Host, requests: string): LiveCount {
     unit: `waiting ${requests}`,
     setting: '--mq.max-waiting',
     describeOwner: (group) => `group "${group}"`,
-    describeRemedy: () => 'stop the consumers that it does not need',
+    describeRemedy: () => mqMessages.format('mq.stopConsumers'),
   })
 }
 
@@ -61,6 +62,6 @@ export function countClients(store: Host, module: string, limit: number): LiveCo
     unit: `${module} clients`,
     setting: `--${module}.max-clients`,
     describeOwner: (ip) => `the address ${ip}`,
-    describeRemedy: () => 'shut down the clients that it no longer uses',
+    describeRemedy: () => mqMessages.format('mq.stopClients'),
   })
 }

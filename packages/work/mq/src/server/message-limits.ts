@@ -1,6 +1,8 @@
 /** The shared limits on messages that each take memory: half, delayed and failed ones. */
 import type { SharedLimit } from './shares.ts'
 import type { Store } from './store.ts'
+import { mqMessages } from '../message-catalog.ts'
+import { suggestCommand } from '../core/suggested-command.ts'
 
 /** Every snapshot copies the table of delayed messages, so a high limit is not doubled. */
 const maxDelayedReserve = 2_000_000
@@ -13,7 +15,7 @@ export function halfLimitOf({ state, limits }: Store): SharedLimit {
     unit: 'half messages',
     setting: '--mq.max-halves',
     describeOwner: (owner) => owner,
-    describeRemedy: () => 'decide them with `settee mq halves` and `settee mq end-halves`',
+    describeRemedy: () => mqMessages.format('mq.decideHalves'),
   }
 }
 
@@ -25,7 +27,7 @@ export function delayedLimitOf({ state, limits }: Store): SharedLimit {
     unit: 'delayed messages',
     setting: '--mq.max-delayed',
     describeOwner: (topic) => `topic "${topic}"`,
-    describeRemedy: () => 'recall those that are obsolete',
+    describeRemedy: () => mqMessages.format('mq.recallDelayed'),
   }
 }
 
@@ -37,6 +39,9 @@ export function taskLimitOf({ state, limits }: Store): SharedLimit {
     unit: 'pending messages',
     setting: '--mq.max-pending-total',
     describeOwner: (owner) => `the subscription "${owner}"`,
-    describeRemedy: (owner) => `redrive or discard what \`settee mq dead-letters ${owner}\` lists`,
+    describeRemedy: (owner) =>
+      mqMessages.format('mq.endDeadLetters', {
+        command: suggestCommand('dead-letters', ...owner.split(' ')),
+      }),
   }
 }

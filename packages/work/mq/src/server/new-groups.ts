@@ -21,6 +21,7 @@ import type { Subscription } from '../core/subscription.ts'
 import type { QueueState } from '../core/state.ts'
 import { groupHoldError } from '../protocol/group-hold.ts'
 import type { Store } from './store.ts'
+import { suggestCommand } from '../core/suggested-command.ts'
 
 /** What the checks need from the broker. */
 interface Host {
@@ -103,7 +104,7 @@ export class NewGroups {
       const message =
         `the new group "${group}" has received messages of topic "${topic}" that "${former}" also received. If the ` +
         `application was renamed, these messages are processed twice: stop the application, and set the ` +
-        `option "group" of consume() to the former group; if the application is new, run: settee mq subscribe ${topic} ${group}`
+        `option "group" of consume() to the former group; if the application is new, run: ${suggestCommand('subscribe', topic, group)}`
       yield { topic, group, former, message }
     }
   }
@@ -170,7 +171,7 @@ export class NewGroups {
     }
     const error = groupHoldError(
       { topic, group, former },
-      `If the application was renamed, pass consume() { group: '${former}' }; if it is new, run: settee mq subscribe ${topic} ${group}`,
+      `If the application was renamed, pass consume() { group: '${former}' }; if it is new, run: ${suggestCommand('subscribe', topic, group)}`,
     )
     const { message } = error
     const name = `${topic}/${group}`

@@ -3,6 +3,7 @@ import { Tally } from '../core/tally.ts'
 import { familyOf } from './leftovers/name-families.ts'
 import type { SharedLimit } from './shares.ts'
 import type { Store } from './store.ts'
+import { mqMessages } from '../message-catalog.ts'
 
 export function transferLimitOf({ state, limits }: Store): SharedLimit {
   return {
@@ -11,7 +12,7 @@ export function transferLimitOf({ state, limits }: Store): SharedLimit {
     unit: 'transfers between sites',
     setting: '--mq.max-topics',
     describeOwner: (family) => `the family "${family}"`,
-    describeRemedy: () => 'copy no further topics of it',
+    describeRemedy: () => mqMessages.format('mq.stopTransfers'),
   }
 }
 

@@ -54,7 +54,9 @@ export function readName(fields: Fields, kind: 'topic' | 'group', field: string 
 export function requireTopic({ topics }: QueueState, name: string): Topic {
   const topic = topics.get(name)
   if (topic !== undefined) return topic
-  const hint = name.startsWith(deadLetterTopicOf('')) ? '; `settee mq dead` lists dead letters' : ''
+  const hint = name.startsWith(deadLetterTopicOf(''))
+    ? '; `settee mq dead-letters` lists dead letters'
+    : ''
   throw refusal('TOPIC_NOT_EXIST', `topic "${name}" does not exist${hint}`)
 }
 

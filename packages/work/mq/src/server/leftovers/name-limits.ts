@@ -5,6 +5,7 @@
  * Only an operator removes a topic. Its offsets would start at 0 again, so that a consumer which
  * keeps its own would skip messages.
  */
+import { mqMessages } from '../../message-catalog.ts'
 import type { Subscription } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
 import { mqError } from '../../errors.ts'
@@ -57,8 +58,7 @@ export function countLimitOf(
     unit,
     setting: '--mq.max-topics',
     describeOwner: (family) => `the family of ${unit === 'topics' ? unit : 'groups'} "${family}"`,
-    describeRemedy: (family) =>
-      `list the unused ones with \`settee mq prune '${family}' --dry-run\` and then remove them`,
+    describeRemedy: (family) => mqMessages.format('mq.pruneFamily', { family }),
   }
 }
 

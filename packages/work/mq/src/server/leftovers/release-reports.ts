@@ -4,17 +4,11 @@
  */
 import { several, type Logger } from '@settee/kit/internal'
 import { wholeQueue, type Attribute } from '../../core/attributes.ts'
+import type { reportKinds } from '../../labels.ts'
 import type { Store } from '../store.ts'
 
 export interface ReleaseReport {
-  readonly kind:
-    | 'released'
-    | 'releasedFailures'
-    | 'returned'
-    | 'expired'
-    | 'evicted'
-    | 'givenUp'
-    | 'deadExpired'
+  readonly kind: (typeof reportKinds)[number]
   /** Both are `*` in the report that sums up those beyond the limit. */
   readonly topic: string
   readonly group: string
