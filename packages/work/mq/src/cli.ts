@@ -12,6 +12,7 @@ import { renderDamagedFiles, renderLost } from './cli/render-damage.ts'
 import { describeClosure, renderDeadLetters, renderGroups, renderMessage } from './cli/render.ts'
 import { renderMessageDetail, renderReplicas, renderTopic } from './cli/render.ts'
 import { tailCommand } from './cli/tail.ts'
+import { showTag } from './labels.ts'
 import { toWrittenTopic } from './protocol/topic-name.ts'
 
 export { renderDamagedFiles, renderLost }
@@ -93,7 +94,9 @@ export const cli: ModuleCli<Methods> = {
         renderFields({
           topic: toWrittenTopic(topic),
           group,
-          ...(filters ? { filter: filters.join(' OR ') } : { tags: tags.join(', ') || '*' }),
+          ...(filters
+            ? { filter: filters.join(' OR ') }
+            : { tags: tags.map(showTag).join(', ') || '*' }),
           'max attempts': maxAttempts,
           backoff: `${minBackoffMs} to ${maxBackoffMs} ms`,
           target: target || 'none',

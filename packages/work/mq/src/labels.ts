@@ -39,3 +39,13 @@ export const reportKinds = [
   'givenUp',
   'deadExpired',
 ] as const
+
+/** Quotes a tag whose white space would be invisible, because `paid ` does not match `paid`. */
+export function showTag(tag: string): string {
+  return /^ | $| {2}|[^\S ]/.test(tag)
+    ? JSON.stringify(tag).replaceAll(
+        /[^\S ]|(?<= ) /g,
+        (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+      )
+    : tag
+}

@@ -3,6 +3,7 @@ import { Breakable, RecordTable, UserText } from '@settee/console/internal/web'
 import { useServerNow, useMessages, type Column } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { GroupView, MessageView } from '../src/api.ts'
+import { showTag } from '../src/labels.ts'
 import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { groupLink, messageLink } from './api.ts'
 import { pageMessages } from './page-messages.ts'
@@ -67,7 +68,7 @@ export function useMessageColumns(linkClass: string): readonly Column<MessageVie
     },
     { key: 'at', title: t('at.stored'), render: ({ at }) => format.time(at, now) },
     { key: 'keys', title: t('keys'), render: ({ keys }) => renderShortText(keys.join(', ')) },
-    { key: 'tag', title: t('tag'), render: ({ tag }) => renderShortText(tag) },
+    { key: 'tag', title: t('tag'), render: ({ tag }) => renderShortText(showTag(tag)) },
   ]
   return columns.map((column) => ({ ...column, isObvious: true }))
 }

@@ -22,6 +22,7 @@ import type { Column, PageProps } from '@settee/console/internal/web'
 import { Button } from 'antd'
 import { useState, type ReactNode } from 'react'
 import { applicationsOfGroup, type DeadLetter, type GroupView } from '../src/api.ts'
+import { showTag } from '../src/labels.ts'
 import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { messageLink, mq, topicLink } from './api.ts'
 import { DeadDialogs, MoveDialog } from './dialogs.tsx'
@@ -198,7 +199,7 @@ function Subscription({ view }: GroupProps): ReactNode {
         <Facts
           facts={[
             view.filters === undefined
-              ? [t('tag'), chips(tags, t('allTags'))]
+              ? [t('tag'), chips(tags.map(showTag), t('allTags'))]
               : [t('sqlFilter'), chips(view.filters, '')],
             [
               t('common.application'),

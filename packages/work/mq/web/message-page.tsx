@@ -26,6 +26,7 @@ import {
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { GroupDelivery, MessageDetail } from '../src/api.ts'
+import { showTag } from '../src/labels.ts'
 import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { groupLink, mq, topicLink } from './api.ts'
 import { formatBody } from './body-text.ts'
@@ -111,7 +112,7 @@ function Head({ detail }: DetailProps): ReactNode {
               </span>
             ),
           ],
-          [t('tag'), detail.tag || null],
+          [t('tag'), showTag(detail.tag) || null],
           [t('orderKey'), detail.orderKey || null],
           [t('origin'), link(toWrittenTopic(originTopic), topicLink({ topic: originTopic }))],
           [t('transaction'), link(xid, linkTo('/transactions/:xid', { xid }))],

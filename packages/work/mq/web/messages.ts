@@ -31,6 +31,7 @@ export const queueMessages = defineMessages(
       '{group} 收不到 {topic} 的新消息：已有 {count} 条失败或被其阻塞；请排除原因，并重新投递或丢弃死信',
     'incident.unserved':
       '{group} 没有消费者，{topic} 的 {count} 条消息在等待；请启动消费者，如已弃用则取消订阅',
+    'incident.closed': '运维人员已禁止向 {topic} 发送；请执行 {command} 开放，如已弃用则删除该主题',
     'incident.paused': '{group} 收不到 {topic} 的 {count} 条消息：{remedy}',
     'incident.renamed':
       "新消费组 {group} 正在等待：它会再次收到 {former} 已处理的 {topic} 消息。若应用只是改名，请把 consume() 的 group 设为 {former}；若是新应用，请执行 settee mq subscribe '{topic}' '{group}'",

@@ -111,5 +111,7 @@ function incidentOf(kind: string, subject: Subject, cause: Problem, remedy = '')
 }
 
 function groupArguments({ site, siteId, topic }: TopicSender): string {
-  return `${topic} ${siteGroupPrefix}${siteId || site}`
+  // A shell would end the command at a `|`.
+  const word = topic.includes('|') ? `'${topic}'` : topic
+  return `${word} ${siteGroupPrefix}${siteId || site}`
 }

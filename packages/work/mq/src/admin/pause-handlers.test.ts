@@ -8,7 +8,7 @@ import { topicOptionsName, topicOptionsOf } from '../core/operator-options.ts'
 import { siteGroupPrefix } from '../core/position.ts'
 import { createHandlers } from './handlers.ts'
 import { describeRemedy } from './leftover-incidents.ts'
-import { incidentDelayMs, QueueMonitor } from './queue-monitor.ts'
+import { closedDelayMs, incidentDelayMs, QueueMonitor } from './queue-monitor.ts'
 
 const call = { describe() {} } as never
 const [topic, group] = ['orders', 'billing']
@@ -22,7 +22,9 @@ function operate(fixture: BrokerFixture) {
     show: async () => renderTopic(await handlers.topic({ topic }, call)),
     async incidents() {
       await monitor.sample()
-      return monitor.incidents().map(({ kind, values }) => `${kind} ${values.group}`)
+      return monitor
+        .incidents()
+        .map(({ kind, values }) => `${kind} ${values.group ?? values.topic}`)
     },
   }
 }
@@ -51,7 +53,7 @@ test('a pause shows at once, is an incident when messages wait, and ends without
 
 test("a closed topic shows whom it stops, which is not a gateway's group", async () => {
   const f = await startBroker()
-  const { handlers, show } = operate(f)
+  const { handlers, show, incidents } = operate(f)
   await f.subscribe()
   f.broker.appendSubscription(topic, `${siteGroupPrefix}east`, {}, false)
   const options = { isOrdered: true, messageType: 'FIFO' }
@@ -72,7 +74,11 @@ test("a closed topic shows whom it stops, which is not a gateway's group", async
       groups,
     )
   }
+  assert.deepEqual(await incidents(), [])
+  await f.pass(closedDelayMs)
+  assert.deepEqual(await incidents(), ['closed orders'])
   await handlers.open({ topic }, call)
+  assert.deepEqual(await incidents(), [])
   assert.doesNotMatch(await show(), /closed/)
   assert.deepEqual(topicOptionsOf(f.broker.state, topic), { ...options, perm: 6 })
 })

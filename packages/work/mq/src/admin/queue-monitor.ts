@@ -11,8 +11,9 @@ import { entryAt } from '../core/topic-index.ts'
 import type { Broker } from '../server/broker.ts'
 import { describeRemedy, leftoverIncidents } from './leftover-incidents.ts'
 import { findFailureWarning, limitIncidents } from './limit-incidents.ts'
-import { describePause, subscriptionPauseOf } from '../core/operator-options.ts'
+import { closureOf, describePause, subscriptionPauseOf } from '../core/operator-options.ts'
 import { suggestCommand } from '../core/suggested-command.ts'
+import { mqMessages } from '../message-catalog.ts'
 
 type QueueIncident = Omit<Incident, 'module'>
 
@@ -35,6 +36,8 @@ interface Samples {
  * an incident. This is longer than a typical deployment takes.
  */
 export const incidentDelayMs = 5 * 60_000
+/** How long a topic may be closed to producers, as for maintenance, without an incident. */
+export const closedDelayMs = 3_600_000
 /** This many consecutive timeouts of a target raise an incident. */
 const maxTargetTimeouts = 3
 /**
@@ -50,6 +53,8 @@ export class QueueMonitor {
   readonly #targetTimeouts = new WeakMap<Policy, number>()
   readonly #broker: Broker
   readonly #samples = new WeakMap<Subscription, Samples>()
+  /** When each topic was first seen closed to producers, in queue time. */
+  readonly #closedTimes = new WeakMap<Topic, number>()
   /** Start times by incident id. */
   #incidentStartTimes = new Map<string, number>()
 
@@ -57,9 +62,14 @@ export class QueueMonitor {
     this.#broker = broker
   }
 
-  /** Samples all groups. Call it every second. */
+  /** Samples all topics and groups. Call it every second. */
   async sample(): Promise<void> {
     const { state, store } = this.#broker
+    for (const topic of state.topics.values()) {
+      const closedTo = closureOf(state, topic.name)
+      if (closedTo === undefined || closedTo === 'consumers') this.#closedTimes.delete(topic)
+      else if (!this.#closedTimes.has(topic)) this.#closedTimes.set(topic, store.steadyMs)
+    }
     for (const subscription of state.subscriptions.values()) {
       const { topic, cursor, totals } = subscription
       const samples = this.#samplesOf(subscription)
@@ -131,6 +141,7 @@ export class QueueMonitor {
       ...this.#queueIncidents(),
       ...this.#halfMessageIncidents(),
       ...this.#topicIncidents(),
+      ...this.#closedIncidents(),
       ...leftoverIncidents(this.#broker),
       ...groupIncidents,
       ...limitIncidents(this.#broker.store),
@@ -187,6 +198,18 @@ export class QueueMonitor {
         `topic "${topic.name}" has ${several(count, 'message')} but no consumer group, so retention will ` +
         'delete them; start a consumer, or remove the topic if it is not needed'
       yield this.#incident('unsubscribed', { topic: topic.name, count }, message)
+    }
+  }
+
+  /** A Java producer only reports that such a topic has no route, and sends nothing to refuse. */
+  *#closedIncidents(): Generator<QueueIncident> {
+    const { state, store } = this.#broker
+    for (const topic of state.topics.values()) {
+      const sinceMs = this.#closedTimes.get(topic)
+      if (sinceMs === undefined || store.steadyMs - sinceMs < closedDelayMs) continue
+      const values = { topic: topic.name, command: suggestCommand('open', topic.name) }
+      const message = `${mqMessages.format('mq.closedToProducers', values)}, or remove it if it is no longer used`
+      yield this.#incident('closed', values, message, sinceMs)
     }
   }
 

@@ -18,7 +18,7 @@ import { printableLine, several, type ResponseOf } from '@settee/kit/internal'
 import type { GroupDelivery, GroupView, MessageDetail, MessageView, mqApi } from '../api.ts'
 import { describePause } from '../core/operator-options.ts'
 import { suggestCommand } from '../core/suggested-command.ts'
-import { deliveryLabels, replicaLabels } from '../labels.ts'
+import { deliveryLabels, replicaLabels, showTag } from '../labels.ts'
 import { toWrittenTopic } from '../protocol/topic-name.ts'
 
 type Methods = typeof mqApi.methods
@@ -66,7 +66,7 @@ export function renderDeadLetters(
         offset: (one) => `@${one.offset}`,
         time: (one) => formatInstant(one.at),
         attempts: (one) => one.attempt,
-        tag: (one) => one.tag,
+        tag: (one) => showTag(one.tag),
         keys: (one) => one.keys.join(),
         body: bodyOf,
       },
@@ -85,7 +85,7 @@ export function renderMessage(message: MessageView): string {
   const fields = [
     formatInstant(at),
     `@${offset}`,
-    tag && `[${cut(tag)}]`,
+    tag && `[${cut(showTag(tag))}]`,
     cut(keys.join()),
     cut(body),
   ]
@@ -150,7 +150,7 @@ export function renderMessageDetail(message: MessageDetail): string {
       offset,
       time: formatInstant(at),
       producer,
-      tag,
+      tag: showTag(tag),
       keys: message.keys.join(', '),
       'order key': orderKey,
       xid,

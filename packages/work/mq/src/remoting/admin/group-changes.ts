@@ -114,7 +114,7 @@ export function readGroup(name: string | undefined): string {
 
 function describe({ isPaused, mayBroadcast = true, policy = {} }: Partial<GroupOptions>): string {
   const pauses =
-    policy.minBackoffMs && `pauses of ${policy.minBackoffMs} to ${policy.maxBackoffMs} ms`
+    policy.minBackoffMs && `retry delays of ${policy.minBackoffMs} to ${policy.maxBackoffMs} ms`
   const terms = [
     isPaused && 'paused',
     !mayBroadcast && 'no broadcast',
