@@ -28,6 +28,11 @@ const isBad = (message: RegExp) => (error: unknown) =>
   isSetteeError(error, 'SETTEE_TX_BAD_UNDO_LOG') && message.test(error.message)
 
 describe('packed undo logs', () => {
+  test('ZSTD may expand beyond 4 MiB, which some releases of Seata refuse', async () => {
+    const long = text.repeat(81_000)
+    assert.ok((await unpackUndoLog(packed('ZSTD', zstdCompressSync(long)), 2 ** 23)) === long)
+  })
+
   for (const [compressor, base64] of Object.entries(java)) {
     const log = packed(compressor, Buffer.from(base64, 'base64'))
 

@@ -52,6 +52,16 @@ it('a topic with one queue has every kind of message in it', async () => {
   await afterRestarts(f, async () => assert.deepEqual(await readQueues(f), [0, 0, 0, 0, 0, 0]))
 })
 
+it('a dead letter from a topic with more queues stays in its queue when its topic grows', async () => {
+  const f = await startBroker()
+  const forwarded = { originTopic: 'payments', trace: [{ name: queueHeader, value: '11' }] }
+  await send(f, [forwarded])
+  assert.deepEqual(await readQueues(f), [3])
+  await resize(f, 16)
+  await send(f, [forwarded])
+  await afterRestarts(f, async () => assert.deepEqual(await readQueues(f), [3, 11]))
+})
+
 it('when a topic grows, stored messages and their keys stay, and others use all queues', async () => {
   const f = await startBroker()
   await resize(f, 2)
