@@ -28,17 +28,16 @@ export async function applyCommit(
   const { queue, hasPulled } = reader
   const differs = (from: number, to: number): Promise<boolean> =>
     hasMessageBetween(broker.store, subscription.topic, reader, { from, to })
-  const repeated = goesOn(reader, offset) ? reader.committedEnd : 0
-  const reached = Math.max(reader.extend(offset), reader.skipFinished(offset), repeated)
+  const reached = reachOf(reader, offset)
   const finishedEnd = subscription.finishedEndOf(queue)
-  const isUsual = goesOn(reader, offset) && reached >= (subscription.progress?.offsets[queue] ?? 0)
-  const isPeriodic = terms.isOneWay && (goesOn(reader, offset) || reader.repeatsAnswer(offset))
+  const isUsual = goesOn(reader, offset) && reached >= committedOf(subscription, queue)
   const isReset =
     terms.followsSearch ||
-    (!isUsual && !isPeriodic && setsOffsets(broker, subscription, reader, terms))
+    (!isUsual &&
+      !isPeriodic(reader, offset, terms) &&
+      setsOffsets(broker, subscription, reader, terms))
   reader.postponedReset = undefined
-  const isInDoubt = isReset && isAnonymous(reader, terms) && offset < finishedEnd
-  if (isInDoubt && reconnects.isExpected(subscription.group)) {
+  if (isReset && offset < finishedEnd && mayBeReconnecting(reconnects, reader, terms)) {
     reader.postponedReset = { subscription, offset, finishedEnd, moveCount: subscription.moveCount }
     if (!(await differs(offset, finishedEnd))) return undefined
     return 'a push consumer may be reconnecting; the reset of a script counts at its first heartbeat or its shutdown'
@@ -76,8 +75,28 @@ export function settleResets({ committer }: PullContext, member: Member): void {
 }
 
 /** Whether both a script and a push consumer that has reconnected can send this commit. */
-function isAnonymous({ parent, hasPulled }: QueueReader, terms: CommitTerms): boolean {
-  return terms.isOneWay && !terms.followsSearch && !hasPulled && !parent.member.announcement
+function mayBeReconnecting(
+  reconnects: Reconnects,
+  { parent, hasPulled }: QueueReader,
+  terms: CommitTerms,
+): boolean {
+  const { announcement, group } = parent.member
+  const isAnonymous = terms.isOneWay && !terms.followsSearch && !hasPulled && !announcement
+  return isAnonymous && reconnects.isExpected(group)
+}
+
+/** The offset after the messages that a commit covers, with those that were left out. */
+function reachOf(reader: QueueReader, offset: number): number {
+  const repeated = goesOn(reader, offset) ? reader.committedEnd : 0
+  return Math.max(reader.extend(offset), reader.skipFinished(offset), repeated)
+}
+
+function committedOf({ progress }: Subscription, queue: number): number {
+  return progress?.offsets[queue] ?? 0
+}
+
+function isPeriodic(reader: QueueReader, offset: number, { isOneWay }: CommitTerms): boolean {
+  return isOneWay && (goesOn(reader, offset) || reader.repeatsAnswer(offset))
 }
 
 function goesOn({ hasPulled, lastCommit }: QueueReader, offset: number): boolean {
