@@ -160,7 +160,7 @@ function describeQueue(queue: NonNullable<FolderRepair['queue']>): string[] {
     `The queue is UNCERTAIN since ${since}: each lost record may have been a message, a recall or ` +
       'a subscription, which cannot be listed. All other messages are kept, but may have other ' +
       'offsets. Messages that groups have finished since then are delivered again, and replays, skips and ' +
-      'removals since then are undone.',
+      'removals since then are undone. Check the numbers of queues, and what mqadmin has set.',
     ...(unsubscribed.length > 0
       ? [`Subscribe these groups again, unless their consumers do: ${unsubscribed.join(', ')}.`]
       : []),
