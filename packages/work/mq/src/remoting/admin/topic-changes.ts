@@ -8,7 +8,7 @@ import {
   topicOptionsOf,
 } from '../../core/operator-options.ts'
 import type { TopicOptions } from '../../core/operator-options.ts'
-import { defaultQueueCount, maxQueueCount } from '../../core/queue-id.ts'
+import { maxQueueCount } from '../../core/queue-id.ts'
 import type { QueueState } from '../../core/state.ts'
 import { checkRange } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
@@ -63,23 +63,24 @@ export async function updateTopic(
     const { count, options } = readRequest(state, topic, fields)
     const isResize = count !== queueCountOf(state, topic) && areDefault(options)
     const isOperator = operator !== undefined && !(isLenient && isResize)
-    const exists = isVirtual(topic) || state.topics.has(topic)
-    if (!exists || describe(count, options) !== describeCurrent(state, topic))
-      await changeTopic(context, { topic, count, options }, by, isOperator)
-    // A topic with an attribute is never removed as a leftover, so an application must add none.
-    if (isOperator && (!mayBeApplication || count !== defaultQueueCount))
-      pinQueueCount(store, topic)
+    await changeTopic(context, { topic, count, options }, by, isOperator)
+    if (isOperator) pinQueueCount(store, topic)
   } catch (error) {
     if (!isLenient || !isSetteeError(error) || !refusalCodes.has(error.code)) throw error
-    if (!isVirtual(topic)) broker.openTopic(topic)
-    context.groups.warn(
-      `createTopic ${(state.topics.get(topic)?.id ?? 0) % maxWarnedTopics}`,
-      `topic "${topic}" keeps ${describeCurrent(state, topic)}, although ${by} has asked for other ` +
-        `settings and got a success (${lenientFlag}); correct its createTopic, or run \`settee mq set-queues\``,
-    )
+    ignoreSettings(context, topic, by)
   }
   await store.durable()
   return success
+}
+
+function ignoreSettings({ broker, groups }: AdminContext, topic: string, by: string): void {
+  const { state } = broker
+  if (!isVirtual(topic)) broker.openTopic(topic)
+  groups.warn(
+    `createTopic ${(state.topics.get(topic)?.id ?? 0) % maxWarnedTopics}`,
+    `topic "${topic}" keeps ${describeCurrent(state, topic)}, although ${by} has asked for other ` +
+      `settings and got a success (${lenientFlag}); correct its createTopic, or run \`settee mq set-queues\``,
+  )
 }
 
 function readRequest(state: QueueState, topic: string, fields: Fields): TopicRequest {
@@ -107,6 +108,8 @@ async function changeTopic(
   const { broker, ctx } = context
   const { state, store } = broker
   const { topic, count, options } = request
+  const exists = isVirtual(topic) || state.topics.has(topic)
+  if (exists && describe(count, options) === describeCurrent(state, topic)) return
   checkChange(context, request, isOperator)
   const change = { by, method: 'updateTopic', request: { topic, count, ...options } }
   await recordChange(context, change, async () => {
