@@ -50,6 +50,8 @@ export class Pullers {
       if (!subscription.policy.filters?.includes(filter)) this.#broker.checkNewFilter(filter)
     }
     rollouts.join(subscription, puller.name, selection)
+    // This drops a replaced filter now if the group has caught up, before a seek can delay that.
+    rollouts.endOf(subscription)
     this.#broker.leftovers.onUse(subscription, 'remoting')
     pullers.set(subscription, (pullers.get(subscription) ?? new Set()).add(puller))
   }

@@ -158,3 +158,12 @@ it('a restart does not renew a lock that has expired', async (t) => {
   await f.restart()
   assert.deepEqual(await (await f.join('bob')).lock(0), [0])
 })
+
+it('a reset right after a change of tags makes no dead letters of finished messages', async (t) => {
+  const { f, ann } = await start(t)
+  await ann.leave()
+  const bob = await f.join('bob', { tags: 'paid' })
+  await f.broker().admin.seek('orders', 'billing', 'replayed', 0)
+  assert.equal((await bob.take(0)).ids, '')
+  assert.deepEqual([f.group().policy.tags, f.group().leases.dead.size], [['paid'], 0])
+})

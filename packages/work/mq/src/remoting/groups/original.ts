@@ -12,6 +12,7 @@ import type { Store } from '../../server/store.ts'
 import { readTopic } from '../../server/topic-reader.ts'
 import { queueOf } from '../queues.ts'
 import { toPlain } from './pull-result.ts'
+import { isRetryTask } from './tasks.ts'
 
 export type Copy = Pick<Envelope, 'id' | 'tag' | 'keys' | 'properties' | 'body'>
 
@@ -36,7 +37,9 @@ export async function findOriginal(
     const isOpen =
       task === undefined
         ? offset >= subscription.finishedEndOf(queue)
-        : task.phase === 'leased' || (task.phase === 'waiting' && task.dueMs <= store.steadyMs)
+        : task.phase === 'leased' ||
+          task.phase === 'ready' ||
+          (task.phase === 'waiting' && task.dueMs <= store.steadyMs)
     const isEqual = hasSameFields(message, copy)
     if (isOpen && isEqual) return offset
     if (withSameBody === undefined || (isEqual && task !== undefined)) withSameBody = offset
@@ -54,17 +57,21 @@ function hasSameFields({ tag, keys, properties }: Envelope, copy: Copy): boolean
   )
 }
 
-/** The client has not committed the message, so it is a retry, or near its queue's offset. */
+/** The client has not committed the message, so it has a task, or is near its queue's offset. */
 async function* listCandidates(
   store: Store,
   subscription: Subscription,
   { id, tag }: Copy,
 ): AsyncGenerator<{ offset: number; message: Envelope | Error }> {
-  const { topic, retries } = subscription
+  const { topic, retries, leases } = subscription
   const remembered = store.state.recent.find(nameOf(topic, id)) ?? -1
-  const retried = [...retries.places.keys()]
+  const queued = leases.open
+    .values()
+    .filter((task) => !isRetryTask(task))
+    .take(maxComparedCount)
+  const withTask = [...retries.places.keys(), ...queued.map(({ offset }) => offset)]
   await store.durable()
-  for (const offset of remembered < 0 ? retried : [remembered, ...retried]) {
+  for (const offset of remembered < 0 ? withTask : [remembered, ...withTask]) {
     const [message] = await store.messagesAt(topic, [offset])
     yield { offset, message: message! }
   }
