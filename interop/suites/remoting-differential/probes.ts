@@ -61,7 +61,11 @@ class Prober {
 
   checkFilter(subString: string): Promise<Frame> {
     const subscriptionData = { topic: this.topic, subString, expressionType: 'SQL92' }
-    return this.request('checkFilter', {}, { clientId: 'prober', group: 'reader', subscriptionData })
+    return this.request(
+      'checkFilter',
+      {},
+      { clientId: 'prober', group: 'reader', subscriptionData },
+    )
   }
 
   createTopic(suffix: string, count: number, fields?: Fields): Promise<Frame> {
@@ -99,7 +103,8 @@ class Prober {
       await client.call(this.#side, 'send', ...request)
       await client.reconnect()
       // Closing a connection takes the server several turns of its event loop.
-      for (let i = 0; i < 4; i++) await client.findOffset(this.#side, 'lastOffset', { ...this.#queue.place })
+      for (let i = 0; i < 4; i++)
+        await client.findOffset(this.#side, 'lastOffset', { ...this.#queue.place })
       return await client.request(this.#side, 'send', ...request)
     } finally {
       await client.close()
@@ -157,7 +162,8 @@ const probes: Readonly<Record<string, (prober: Prober) => Promise<Frame>>> = {
     return p.sendMessage(message, { g })
   },
   'a send that is repeated on a new connection': (p) => p.repeatSend(),
-  'a half message with a timer': (p) => p.sendMessage(p.producer.createHalf({ properties: { TIMER_DELAY_MS: `${hourMs}` } })),
+  'a half message with a timer': (p) =>
+    p.sendMessage(p.producer.createHalf({ properties: { TIMER_DELAY_MS: `${hourMs}` } })),
   'a committed message that is sent on': (p) => p.forwardCommitted(),
   'a send to the template topic': (p) => p.send({}, { b: 'TBW102' }),
   'a trace message': (p) => p.send({}, { b: 'RMQ_SYS_TRACE_TOPIC' }),

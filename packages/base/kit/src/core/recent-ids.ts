@@ -37,6 +37,8 @@ export class InternalRecentIds implements RecentIds {
   #count = 0
   /** The last hashed name. A name is usually looked up and then set, and so is hashed only once. */
   #lastName: string | undefined
+  /** The last name that was not found, until the next change. Several layers ask for a new name. */
+  #absentName: string | undefined
   readonly #hash = new Int32Array(3)
 
   constructor(capacity: number) {
@@ -59,7 +61,10 @@ export class InternalRecentIds implements RecentIds {
 
   /** Like {@link get}, but also finds the displaced names. */
   find(name: string): number | undefined {
-    return this.get(name) ?? this.#displaced?.get(this.#hashOf(name))
+    if (name === this.#absentName) return undefined
+    const value = this.get(name) ?? this.#displaced?.get(this.#hashOf(name))
+    if (value === undefined) this.#absentName = name
+    return value
   }
 
   /** Finds only the most recent names, as in every release, so a replay gives the same result. */
@@ -81,6 +86,7 @@ export class InternalRecentIds implements RecentIds {
   }
 
   set(name: string, value: number): void {
+    this.#absentName = undefined
     const hash = this.#hashOf(name)
     const at = (this.#count % this.#capacity) * rowBytes
     if (this.#count >= this.#capacity) this.#displace(at)
@@ -106,6 +112,7 @@ export class InternalRecentIds implements RecentIds {
 
   /** Loads saved rows into an empty table, whose capacity may differ. */
   restore(buffers: readonly Uint8Array[]): void {
+    this.#absentName = undefined
     if (buffers.length > 2) (this.#displaced = new DisplacedIds()).restore(buffers.slice(0, -2))
     const rows = Buffer.concat(buffers.slice(-2)).subarray(-this.#rows.byteLength)
     new Uint8Array(this.#rows.buffer).set(rows)

@@ -20,7 +20,7 @@ function operate(fixture: BrokerFixture) {
   return {
     handlers,
     show: async () => renderTopic(await handlers.topic({ topic }, call)),
-    async incidents() {
+    incidents: async () => {
       await monitor.sample()
       return monitor
         .incidents()

@@ -7,7 +7,7 @@ import type { RecordPlace } from '@settee/journal/internal'
 import type { Task, Work } from '@settee/kit/internal'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
 import type { Step } from './history.ts'
-import { removeSuffix, reuseKeyOf } from './message-id.ts'
+import { removeSuffix } from './message-id.ts'
 import { exportKeyOf } from './position.ts'
 import { fromChanges, resizeProgress, type Commit } from './queue-progress.ts'
 import type { Content, LogRecord, RecordKind } from './records.ts'
@@ -76,7 +76,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     // message.
     if (state.recent.find(name) !== undefined) state.recent.set(endOf(name), notEnded)
     const sentId = removeSuffix(id)
-    if (sentId !== id) state.recent.set(reuseKeyOf(topic.id, sentId), 1)
+    if (sentId !== id) state.markReused(topic, sentId)
     if (checkAfterMs > 0) {
       const half: Half = { topic, id, entry, checkAtMs: state.steadyMs + checkAfterMs }
       const group = producerGroupOf(message)

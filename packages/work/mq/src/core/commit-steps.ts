@@ -5,7 +5,7 @@
 import { rememberQueueWeights } from './backlog.ts'
 import { toCommit, type Commit } from './queue-progress.ts'
 import { progressOf, type Subscription } from './subscription.ts'
-import { entryAt, queueAt } from './topic-index.ts'
+import { summaryAt, queueAt } from './topic-index.ts'
 
 export interface CommitStep {
   readonly cursor: number
@@ -43,7 +43,7 @@ export function planCommit(
     for (const end = Math.min(topic.endOf(page), target); offset < end; offset++) {
       if (queueAt(page, offset) !== queue) continue
       aheadCount++
-      const { segment, tag, sizeBytes } = entryAt(page, offset)
+      const { segment, tag, sizeBytes } = summaryAt(page, offset)
       if (segment < firstSegment || !subscription.takes(tag) || filtered?.has(offset)) continue
       if (subscription.taskAt(offset) !== undefined) continue
       acknowledged.push(offset)
@@ -98,7 +98,7 @@ function advanceCursor(
     for (const end = Math.min(topic.endOf(page), highest); cursor < end; cursor++) {
       if (cursor < offsets[queueAt(page, cursor)]!) aheadCount--
       else if (subscription.taskAt(cursor) === undefined) {
-        isBlocked = entryAt(page, cursor).segment >= firstSegment
+        isBlocked = summaryAt(page, cursor).segment >= firstSegment
         if (isBlocked) break
       }
     }

@@ -109,6 +109,18 @@ export function readQueue(view: DataView, at: number, offset: number, queues: Qu
     : queues.select(order, undefined, offset)
 }
 
+/** The fields that a pull and a commit need, which are cheaper to read than the whole entry. */
+export type EntrySummary = Pick<Entry, 'segment' | 'sizeBytes' | 'at' | 'tag'>
+
+export function readSummary(view: DataView, at: number): EntrySummary {
+  return {
+    segment: view.getUint32(at),
+    sizeBytes: view.getUint32(at + 8),
+    at: view.getFloat64(at + 16),
+    tag: view.getFloat64(at + 24),
+  }
+}
+
 export function readEntry(view: DataView, at: number): Entry {
   const terms = at + termsAt
   const order = view.getUint32(at + 12)

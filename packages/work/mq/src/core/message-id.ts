@@ -23,8 +23,3 @@ export function sentIdOf({ id, trace }: Pick<Envelope, 'id' | 'trace'>): string 
   for (const { name, value } of trace) if (name === idHeader) return value
   return removeSuffix(id)
 }
-
-/** The key under which `recent` remembers that a topic has messages with this id and a suffix. */
-export function reuseKeyOf(topicId: number, id: string): string {
-  return `reused ${topicId} ${id.slice(0, maxPrefixLength)}`
-}

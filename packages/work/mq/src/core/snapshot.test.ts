@@ -43,3 +43,11 @@ it('the finished counts of removed groups are appended after the bytes that earl
   const newer = `${goldenSnapshot}01${hex.slice(goldenSnapshot.length + 2)}`
   assert.throws(() => restore(newer), { code: 'SETTEE_FIELD_FORMAT' })
 })
+
+it('a reused id is still known after a restart', () => {
+  const { state, topic } = appendEveryKind()
+  assert.equal(state.isReused(topic, 'a'), false)
+  state.markReused(topic, 'a')
+  for (const one of [state, restore(encode(state))])
+    assert.deepEqual([one.isReused(topic, 'a'), one.isReused(topic, 'b')], [true, false])
+})

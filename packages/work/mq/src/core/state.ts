@@ -5,6 +5,7 @@ import { Attributes, heldFromName, wholeQueue, type Attribute } from './attribut
 import { DelayTable } from './delay-table.ts'
 import { Halves } from './halves.ts'
 import { History } from './history.ts'
+import { maxPrefixLength } from './message-id.ts'
 import type { StoredPosition } from './position.ts'
 import type { Subscription } from './subscription.ts'
 import type { Topic } from './topic.ts'
@@ -14,6 +15,9 @@ export type { Half } from './halves.ts'
 
 /** Remoting clients see a topic's id modulo this. No two topics have the same remainder. */
 export const topicIdRange: number = 2 ** 23
+
+/** @format */
+const anyReuseKey = 'reused'
 
 export class QueueState {
   readonly topics = new Map<string, Topic>()
@@ -46,6 +50,8 @@ export class QueueState {
   readonly unwritten = new Map<Page, Topic>()
   /** Incremented when messages that all groups had finished may be needed again. */
   revivalCount = 0
+  /** Saves a look-up for each send if no id was reused. Undefined until it is first needed. */
+  #hasReusedIds: boolean | undefined
 
   constructor(recentIdCount: number, pageLength: number) {
     this.recent = new InternalRecentIds(recentIdCount)
@@ -55,6 +61,18 @@ export class QueueState {
   /** The open and dead tasks of all subscriptions. */
   get taskCount(): number {
     return this.subscriptions.values().reduce((sum, { leases }) => sum + leases.size, 0)
+  }
+
+  /** Whether the topic has recently got a message with this id and a suffix. */
+  isReused(topic: Topic, id: string): boolean {
+    this.#hasReusedIds ??= this.recent.find(anyReuseKey) !== undefined
+    return this.#hasReusedIds && this.recent.find(reuseKeyOf(topic, id)) !== undefined
+  }
+
+  markReused(topic: Topic, id: string): void {
+    this.recent.set(reuseKeyOf(topic, id), 1)
+    this.recent.set(anyReuseKey, 1)
+    this.#hasReusedIds = true
   }
 
   addTopic(topic: Topic): void {
@@ -111,4 +129,9 @@ export function nameOf(
 /** The key under which the outcome of a half or delayed message is remembered. */
 export function endOf(name: string): string {
   return `end ${name}`
+}
+
+/** @format */
+function reuseKeyOf(topic: Topic, id: string): string {
+  return `reused ${topic.id} ${id.slice(0, maxPrefixLength)}`
 }

@@ -5,7 +5,8 @@
  *     page 7 ─► in the log     page 8 ─► in the log, and cached     page 9: being filled
  */
 import type { RecordPlace } from '@settee/journal/internal'
-import { entryBytes, readEntry, readQueue, weightOf, writeEntry, type Entry } from './entry.ts'
+import { entryBytes, readEntry, readQueue, readSummary, weightOf, writeEntry } from './entry.ts'
+import type { Entry, EntrySummary } from './entry.ts'
 import { QueueLayout } from './queue-layout.ts'
 
 export interface Page {
@@ -109,6 +110,11 @@ export class TopicIndex {
 /** The page's entries must be in memory. */
 export function entryAt(page: Page, offset: number): Entry {
   return readEntry(page.entries!, (offset - page.offset) * entryBytes)
+}
+
+/** The page's entries must be in memory. */
+export function summaryAt(page: Page, offset: number): EntrySummary {
+  return readSummary(page.entries!, (offset - page.offset) * entryBytes)
 }
 
 /** The page's entries must be in memory. */

@@ -75,7 +75,7 @@ export async function startRemotingFixture(
     addressOf,
     logLines,
     readMetric,
-    async connect(options?: ClientOptions): Promise<RemotingClient> {
+    connect: async (options?: ClientOptions): Promise<RemotingClient> => {
       const client = await connectRemoting(addressOf('remoting'), options)
       stack.defer(() => client.close())
       return client

@@ -11,7 +11,7 @@ import { locateFields } from '../../core/message-record.ts'
 import { selects } from '../../core/selection.ts'
 import type { Subscription } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
-import { entryAt, findInQueue } from '../../core/topic-index.ts'
+import { summaryAt, findInQueue } from '../../core/topic-index.ts'
 import { mqMessages } from '../../message-catalog.ts'
 import { release, type Outcome } from '../../protocol/engine.ts'
 import type { Envelope } from '../../protocol/message.ts'
@@ -161,7 +161,7 @@ export class QueuePull implements Waiter {
       const end = Math.min(topic.endOf(page), aheadEnd)
       next = findInQueue(page, this.queue, next, end)
       if (next === end) continue
-      const { segment, tag, at, sizeBytes } = entryAt(page, next)
+      const { segment, tag, at, sizeBytes } = summaryAt(page, next)
       if (this.#isWorthReading(tag, next)) {
         remainingBytes -= sizeBytes
         if (remainingBytes < 0 && taken.length > 0) break

@@ -9,7 +9,7 @@ import type { Store } from '../../server/store.ts'
 import { cacheTopic } from '../../server/topic-reader.ts'
 import type { PullFilter, QueueReader } from './member.ts'
 
-/** The size of a read for each queue that it serves, counting 8 to 32 of them. */
+/** The size of a read for each queue that it serves, counting 4 to 32 of them. */
 const perQueue = { count: 128, sizeBytes: 96 * 1024 }
 /** A queue that has this many reads waiting in the cache is left behind. */
 const maxUnusedReads = 4
@@ -33,7 +33,7 @@ export function readAhead(
     const isFollowing = startOf(one) - one.next <= maxUnusedReads * aheadLength
     return isNear && isFollowing ? startOf(one) : Infinity
   })
-  const scale = Math.min(Math.max(starts.filter(Number.isFinite).length, 8), 32)
+  const scale = Math.min(Math.max(starts.filter(Number.isFinite).length, 4), 32)
   const limits = { maxCount: scale * perQueue.count, maxBytes: scale * perQueue.sizeBytes }
   const accepts = ({ order, chosenQueue, tag }: Entry, offset: number): boolean =>
     offset >= starts[topic.queues.select(order, chosenQueue, offset)]! && filter.mayMatch(tag)

@@ -35,7 +35,7 @@ export class StartOffsets {
   /** Call this when the consumer has an offset. */
   close(topic: string, queue: number): void {
     const start = this.#starts.get(topic)
-    if (start !== undefined) start.openQueues &= ~(1n << BigInt(queue))
+    if (start?.openQueues) start.openQueues &= ~(1n << BigInt(queue))
   }
 
   /** Returns undefined unless the consumer is choosing its start in this queue. */

@@ -1,5 +1,5 @@
 /** The delay levels of sends and retries, in the syntax of RocketMQ's `messageDelayLevel`. */
-import { parseDuration } from '@settee/kit/internal'
+import { durationMsOf } from '@settee/kit/internal'
 
 /** The delay of each level in ms, from level 1 on. */
 export type DelayLevels = readonly number[]
@@ -11,12 +11,12 @@ const maxDelayMs = 3650 * 86_400_000
 /** @param text a text that {@link areDelayLevels} accepts. */
 export function parseDelayLevels(text: string): DelayLevels {
   const levels = text.trim().split(/\s+/)
-  return levels.map((level) => parseDuration('a delay level', level))
+  return levels.map((level) => durationMsOf(level) ?? Number.NaN)
 }
 
 export function areDelayLevels(text: string): boolean {
   return (
-    /^\d{1,8}[smhd](?:\s+\d{1,8}[smhd])*$/.test(text.trim()) &&
+    /^\d+[a-z](?:\s+\d+[a-z])*$/.test(text.trim()) &&
     parseDelayLevels(text).every((delayMs) => delayMs <= maxDelayMs)
   )
 }

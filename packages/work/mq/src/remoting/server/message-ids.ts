@@ -12,7 +12,7 @@
  */
 import { createHash, hash, randomBytes } from 'node:crypto'
 import { RecentIds } from '@settee/kit/internal'
-import { addSuffix, reuseKeyOf } from '../../core/message-id.ts'
+import { addSuffix } from '../../core/message-id.ts'
 import { chosenQueueOf } from '../../core/queue-id.ts'
 import { nameOf } from '../../core/state.ts'
 import type { Topic } from '../../core/topic.ts'
@@ -124,7 +124,7 @@ export class MessageIds {
   }
 
   #isReused(topic: Topic, id: string): boolean {
-    return this.#store.state.recent.find(reuseKeyOf(topic.id, id)) !== undefined
+    return this.#store.state.isReused(topic, id)
   }
 
   /** A recalled id counts too, because its handle must not recall another message. */

@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto'
 import { RecentIds } from '@settee/kit/internal'
 import { topicOptionsOf } from '../../core/operator-options.ts'
-import { addSuffix, reuseKeyOf } from '../../core/message-id.ts'
+import { addSuffix } from '../../core/message-id.ts'
 import { nameOf, type Half } from '../../core/state.ts'
 import { badOption } from '../../errors.ts'
 import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol/message.ts'
@@ -179,7 +179,7 @@ export class ProducerApi {
     return (
       original?.deliverAt === message.deliverAt &&
       digestContent(original) === digestContent(message) &&
-      state.recent.find(reuseKeyOf(topic.id, message.id)) === undefined
+      !state.isReused(topic, message.id)
     )
   }
 
