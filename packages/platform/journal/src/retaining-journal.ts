@@ -39,8 +39,12 @@ export interface RetainingJournal extends Journal {
   /**
    * Reads durable records, combining adjacent ones into one read. Never rejects: the result for an
    * unreadable record is SETTEE_JOURNAL_CORRUPT, _CLOSED, or the error of the file system.
+   * @param allocate provides the buffers. The records may be views into them.
    */
-  read(locations: readonly RecordPlace[]): Promise<(Uint8Array | Error)[]>
+  read(
+    locations: readonly RecordPlace[],
+    allocate?: (sizeBytes: number) => Buffer,
+  ): Promise<(Uint8Array | Error)[]>
   /**
    * Removes the segments before `segment`, which must not exceed `firstReplayedSegment`. Reads in
    * progress finish first.
@@ -74,6 +78,8 @@ const maxGapBytes = 16 * 1024
 /** A combined read that has reached this size is not extended by further records. */
 const maxRunBytes = 2 ** 20
 
+type Allocate = (sizeBytes: number) => Buffer
+
 interface OpenFile {
   readonly segment: Promise<Segment>
   readerCount: number
@@ -98,12 +104,15 @@ class RetainingFileJournal extends FileJournal implements RetainingJournal {
     }
   }
 
-  async read(locations: readonly RecordPlace[]): Promise<(Uint8Array | Error)[]> {
+  async read(
+    locations: readonly RecordPlace[],
+    allocate: Allocate = (sizeBytes) => Buffer.allocUnsafe(sizeBytes),
+  ): Promise<(Uint8Array | Error)[]> {
     if (this.#isClosed) {
       const message = `the journal in ${this.#options.dir} is not open`
       return locations.map(() => journalError('SETTEE_JOURNAL_CLOSED', message))
     }
-    const read = this.#readRuns(groupIntoRuns(locations))
+    const read = this.#readRuns(groupIntoRuns(locations), allocate)
     this.#reads.add(read)
     const records = await read
     this.#reads.delete(read)
@@ -130,35 +139,41 @@ class RetainingFileJournal extends FileJournal implements RetainingJournal {
     await this.#closeFiles(() => true)
   }
 
-  async #readRuns(runs: readonly RecordPlace[][]): Promise<(Uint8Array | Error)[]> {
-    if (runs.length <= 1) return this.#readSequentially(runs)
+  async #readRuns(
+    runs: readonly RecordPlace[][],
+    allocate: Allocate,
+  ): Promise<(Uint8Array | Error)[]> {
+    if (runs.length <= 1) return this.#readSequentially(runs, allocate)
     const runsPerReader = Math.ceil(runs.length / maxConcurrentReads)
     const readerResults = Array.from({ length: maxConcurrentReads }, (_, i) =>
-      this.#readSequentially(runs.slice(i * runsPerReader, (i + 1) * runsPerReader)),
+      this.#readSequentially(runs.slice(i * runsPerReader, (i + 1) * runsPerReader), allocate),
     )
     return (await Promise.all(readerResults)).flat()
   }
 
-  async #readSequentially(runs: readonly RecordPlace[][]): Promise<(Uint8Array | Error)[]> {
+  async #readSequentially(
+    runs: readonly RecordPlace[][],
+    allocate: Allocate,
+  ): Promise<(Uint8Array | Error)[]> {
     const records: (Uint8Array | Error)[] = []
     for (const run of runs) {
       const { files, dir } = this.#options
       const { segment } = run[0]!
-      let read = await this.#readRun(run)
+      let read = await this.#readRun(run, allocate)
       if (read.some(isDamage) && (await files.repair?.(segmentPath(dir, segment)))) {
-        read = await this.#readRun(run)
+        read = await this.#readRun(run, allocate)
       }
       records.push(...read)
     }
     return records
   }
 
-  async #readRun(run: readonly RecordPlace[]): Promise<(Uint8Array | Error)[]> {
+  async #readRun(run: readonly RecordPlace[], allocate: Allocate): Promise<(Uint8Array | Error)[]> {
     const file = this.#open(run[0]!.segment)
     let records: (Uint8Array | Error)[]
     file.readerCount++
     try {
-      records = await readRun(await file.segment, run)
+      records = await readRun(await file.segment, run, allocate)
     } catch (error) {
       records = run.map(() => error as Error)
     }
@@ -216,9 +231,10 @@ function groupIntoRuns(locations: readonly RecordPlace[]): RecordPlace[][] {
 async function readRun(
   segment: Segment,
   run: readonly RecordPlace[],
+  allocate: Allocate,
 ): Promise<(Uint8Array | Error)[]> {
   const base = run[0]!.position - (run[0]!.position % sectorBytes)
-  const bytes = Buffer.allocUnsafe(endOf(run.at(-1)!) - base)
+  const bytes = allocate(endOf(run.at(-1)!) - base)
   bytes.fill(0, await readFully(segment.file, bytes, base))
   const viewedBytes = { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) }
   // If the records fill only a small part of the buffer, copy them, because views would keep the

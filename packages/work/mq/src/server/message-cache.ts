@@ -6,12 +6,13 @@ import { ByteReader } from '@settee/wire/internal'
 import { decodeRecord, type Content } from '../core/records.ts'
 import type { Topic } from '../core/topic.ts'
 import type { Envelope } from '../protocol/message.ts'
+import { BufferedRecord } from './read-buffers.ts'
 
 /**
  * A new message stays for all groups. A record was read ahead for one reader, and is decoded only
  * when that reader takes it, so that the garbage collector does not have to move its fields.
  */
-type Cached = Envelope | Uint8Array
+type Cached = Envelope | BufferedRecord
 /** The messages of consecutive offsets. */
 type Block = (Cached | undefined)[]
 
@@ -23,6 +24,7 @@ const blockLength = 64
 const emptyBlock: Block = Array.from({ length: blockLength }, () => undefined)
 
 export class MessageCache {
+  readonly freeBuffers: Buffer[] = []
   #newer = new Generation()
   #older = new Generation()
 
@@ -33,24 +35,33 @@ export class MessageCache {
   }
 
   take(topic: Topic, offset: number): Envelope | undefined {
-    const cached = this.#newer.take(topic, offset) ?? this.#older.get(topic, offset)
-    return cached instanceof Uint8Array ? decodeMessage(cached) : cached
+    const cached = this.#take(topic, offset)
+    if (!(cached instanceof BufferedRecord)) return cached
+    const message = decodeMessage(Buffer.from(cached.bytes))
+    cached.release()
+    return message
   }
 
   /** Returns a record that was read ahead, and leaves it in the cache. */
-  findRecord(topic: Topic, offset: number): Uint8Array | undefined {
+  findRecord(topic: Topic, offset: number): BufferedRecord | undefined {
     const cached = this.#newer.get(topic, offset) ?? this.#older.get(topic, offset)
-    return cached instanceof Uint8Array ? cached : undefined
+    return cached instanceof BufferedRecord ? cached : undefined
   }
 
+  /** The caller then holds the record that it has found. */
   removeRecord(topic: Topic, offset: number): void {
-    this.#newer.take(topic, offset)
+    this.#take(topic, offset)
   }
 
   /** Drops the older generation. Call it now and then, so that an idle cache becomes empty. */
   age(): void {
     this.#older = this.#newer
     this.#newer = new Generation()
+    this.freeBuffers.length = 0
+  }
+
+  #take(topic: Topic, offset: number): Cached | undefined {
+    return this.#newer.take(topic, offset) ?? this.#older.take(topic, offset)
   }
 }
 
@@ -77,9 +88,9 @@ class Generation {
   take(topic: Topic, offset: number): Cached | undefined {
     const block = this.#find(topic, offset)
     const cached = block?.[offset % blockLength]
-    if (cached instanceof Uint8Array) {
+    if (cached instanceof BufferedRecord) {
       block![offset % blockLength] = undefined
-      this.sizeBytes -= cached.length + overheadBytes
+      this.sizeBytes -= cached.bytes.length + overheadBytes
     }
     return cached
   }

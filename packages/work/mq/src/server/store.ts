@@ -307,9 +307,12 @@ export class Store {
   }
 
   /** Like {@link read}, without decoding. Returns undefined for a record that cannot be read. */
-  async readRecords(places: readonly RecordPlace[]): Promise<(Uint8Array | undefined)[]> {
+  async readRecords(
+    places: readonly RecordPlace[],
+    allocate: (sizeBytes: number) => Buffer,
+  ): Promise<(Uint8Array | undefined)[]> {
     if (this.#durableIndex < this.#lastCopyIndex) await this.durable()
-    const records = await this.journal.read(places)
+    const records = await this.journal.read(places, allocate)
     return records.map((one) => (one instanceof Uint8Array && !isFiller(one) ? one : undefined))
   }
 

@@ -7,6 +7,7 @@ import type { Topic } from '../core/topic.ts'
 import { entryAt, findInQueue, type Page } from '../core/topic-index.ts'
 import type { Envelope } from '../protocol/message.ts'
 import type { MessageCache } from './message-cache.ts'
+import { BufferedRecord, ReadBuffers } from './read-buffers.ts'
 import { isLost, type Store } from './store.ts'
 
 export interface ReadRequest {
@@ -102,10 +103,12 @@ export async function cacheTopic(
   const scan = new Scan(store, topic, request, request.maxBytes)
   if (!store.isDurable) await store.durable()
   await scan.load(maxScannedPages)
-  const records = await store.readRecords(scan.entries)
+  const buffers = new ReadBuffers(request.cache.freeBuffers, scan.entries.length)
+  const records = await store.readRecords(scan.entries, buffers.allocate)
   for (let i = 0; i < records.length; i++) {
     const record = records[i]
-    if (record !== undefined) request.cache.add(topic, scan.offsets[i]!, record, record.length)
+    if (record !== undefined)
+      request.cache.add(topic, scan.offsets[i]!, new BufferedRecord(record, buffers), record.length)
   }
   return scan.next
 }

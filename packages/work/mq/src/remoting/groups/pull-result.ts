@@ -3,6 +3,7 @@ import type { MessageRecord } from '../../core/message-record.ts'
 import { decompress } from '../../protocol/compression.ts'
 import { maxBodyBytes, type Envelope } from '../../protocol/message.ts'
 import { decodeMessage } from '../../server/message-cache.ts'
+import type { BufferedRecord } from '../../server/read-buffers.ts'
 import type { PullFilter } from './member.ts'
 
 export interface PullRequest {
@@ -35,6 +36,8 @@ export interface PulledMessage {
 
 /** A message of a backlog. It is decoded only if its record cannot be copied into the response. */
 export class PulledRecord implements PulledMessage {
+  /** Release it when the response has been written. */
+  readonly source: BufferedRecord
   readonly record: MessageRecord
   readonly topicId: number
   readonly offset: number
@@ -42,7 +45,14 @@ export class PulledRecord implements PulledMessage {
   readonly storedAt: number
   readonly retryCount: number = 0
 
-  constructor(record: MessageRecord, topicId: number, offset: number, storedAt: number) {
+  constructor(
+    source: BufferedRecord,
+    record: MessageRecord,
+    topicId: number,
+    offset: number,
+    storedAt: number,
+  ) {
+    this.source = source
     this.record = record
     this.topicId = topicId
     this.offset = this.queueOffset = offset
@@ -50,7 +60,7 @@ export class PulledRecord implements PulledMessage {
   }
 
   get message(): Envelope {
-    return decodeMessage(this.record.bytes)
+    return decodeMessage(this.source.bytes)
   }
 }
 

@@ -167,10 +167,10 @@ export class QueuePull implements Waiter {
         if (remainingBytes < 0 && taken.length > 0) break
         const isUsual =
           segment >= broker.state.firstSegment && filter.mayMatch(tag) && !this.#taskAt(next)
-        const bytes = isUsual ? cache.findRecord(topic, next) : undefined
-        const record = bytes && locateFields(bytes)
+        const source = isUsual ? cache.findRecord(topic, next) : undefined
+        const record = source && locateFields(source.bytes)
         if (record === undefined) return false
-        taken.push(new PulledRecord(record, topic.id, next, at))
+        taken.push(new PulledRecord(source!, record, topic.id, next, at))
       } else omittedEnd = next + 1
       next++
     }

@@ -408,6 +408,7 @@ function encodeMessages(
       extraProperties: describeOrigin(message, topic),
     })
   }
+  for (const pulled of messages) if (pulled instanceof PulledRecord) pulled.source.release()
 }
 
 /** A retry and a forwarded dead letter name the topic to which they were sent. */
