@@ -16,9 +16,14 @@ const tables: Int32Array = buildTables()
 export function crc32c(bytes: Uint8Array | DataView, start: number, end: number, seed = 0): number {
   const view =
     bytes instanceof DataView ? bytes : new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  let crc = ~seed
+  return ~update(view, start, end, ~seed) >>> 0
+}
+
+/** It is a function of its own, so that the compiler sees one kind of view and only 32-bit sums. */
+function update(view: DataView, start: number, end: number, initial: number): number {
+  let crc = initial | 0
   let at = start
-  for (; at + 16 <= end; at += 16) {
+  for (const last = end - 16; at <= last; at += 16) {
     crc =
       ofWord(view.getInt32(at + 12, true), 0) ^
       ofWord(view.getInt32(at + 8, true), 1024) ^
@@ -27,7 +32,7 @@ export function crc32c(bytes: Uint8Array | DataView, start: number, end: number,
   }
   for (; at + 4 <= end; at += 4) crc = ofWord(view.getInt32(at, true) ^ crc, 0)
   for (; at < end; at++) crc = (crc >>> 8) ^ tables[(crc ^ view.getUint8(at)) & 255]!
-  return ~crc >>> 0
+  return crc
 }
 
 /** The contribution of four bytes, from the four tables that start at `first`. */

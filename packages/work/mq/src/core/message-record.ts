@@ -16,7 +16,7 @@ export interface MessageRecord {
   readonly producerAt: number
   readonly bornAt: number
   readonly bodyStart: number
-  readonly bodyEnd: number
+  readonly body: Uint8Array
 }
 
 /**
@@ -54,7 +54,7 @@ export function locateFields(bytes: Uint8Array): MessageRecord | undefined {
     producerAt,
     bornAt,
     bodyStart,
-    bodyEnd,
+    body: bytes.subarray(bodyStart, bodyEnd),
   }
 }
 

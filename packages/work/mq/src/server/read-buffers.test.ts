@@ -5,7 +5,7 @@ import { BufferedRecord, ReadBuffers } from './read-buffers.ts'
 it('a buffer is reused only when all its records are released, and then once', () => {
   const free: Buffer[] = []
   const buffers = new ReadBuffers(free, 2)
-  const bytes = buffers.allocate(100_000)
+  const bytes = buffers.allocate(100_000).fill(0)
   const isReused = () => new ReadBuffers(free, 1).allocate(90_000).buffer === bytes.buffer
   const [first, second] = [new BufferedRecord(bytes, buffers), new BufferedRecord(bytes, buffers)]
   first.release()

@@ -3,7 +3,9 @@
  * collections. A buffer is reused only after each record of its read has been released, so a record
  * that is never released only leaves the buffer to the garbage collector.
  */
+import { crc32 } from 'node:zlib'
 import { assert } from '@settee/kit/internal'
+import { locateFields, type MessageRecord } from '../core/message-record.ts'
 
 const stepBytes = 64 * 1024
 const maxFreeCount = 8
@@ -42,10 +44,15 @@ export class ReadBuffers {
 
 /** A `message` or `copy` record in such a buffer. It has one holder at a time. */
 export class BufferedRecord {
+  /** These are computed at once, while the bytes are still in the processor's cache. */
+  readonly fields: MessageRecord | undefined
+  readonly bodyCrc: number
   readonly #buffers: ReadBuffers
   #bytes: Uint8Array | undefined
 
   constructor(bytes: Uint8Array, buffers: ReadBuffers) {
+    this.fields = locateFields(bytes)
+    this.bodyCrc = this.fields === undefined ? 0 : crc32(this.fields.body) | 0
     this.#bytes = bytes
     this.#buffers = buffers
   }

@@ -1,5 +1,4 @@
 /** A pull and its result, without the wire format. */
-import type { MessageRecord } from '../../core/message-record.ts'
 import { decompress } from '../../protocol/compression.ts'
 import { maxBodyBytes, type Envelope } from '../../protocol/message.ts'
 import { decodeMessage } from '../../server/message-cache.ts'
@@ -38,22 +37,14 @@ export interface PulledMessage {
 export class PulledRecord implements PulledMessage {
   /** Release it when the response has been written. */
   readonly source: BufferedRecord
-  readonly record: MessageRecord
   readonly topicId: number
   readonly offset: number
   readonly queueOffset: number
   readonly storedAt: number
   readonly retryCount: number = 0
 
-  constructor(
-    source: BufferedRecord,
-    record: MessageRecord,
-    topicId: number,
-    offset: number,
-    storedAt: number,
-  ) {
+  constructor(source: BufferedRecord, topicId: number, offset: number, storedAt: number) {
     this.source = source
-    this.record = record
     this.topicId = topicId
     this.offset = this.queueOffset = offset
     this.storedAt = storedAt

@@ -7,7 +7,6 @@
  */
 import { messageOf, type Task } from '@settee/kit/internal'
 import type { Entry } from '../../core/entry.ts'
-import { locateFields } from '../../core/message-record.ts'
 import { selects } from '../../core/selection.ts'
 import type { Subscription } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
@@ -168,9 +167,8 @@ export class QueuePull implements Waiter {
         const isUsual =
           segment >= broker.state.firstSegment && filter.mayMatch(tag) && !this.#taskAt(next)
         const source = isUsual ? cache.findRecord(topic, next) : undefined
-        const record = source && locateFields(source.bytes)
-        if (record === undefined) return false
-        taken.push(new PulledRecord(source!, record, topic.id, next, at))
+        if (source?.fields === undefined) return false
+        taken.push(new PulledRecord(source, topic.id, next, at))
       } else omittedEnd = next + 1
       next++
     }

@@ -55,7 +55,13 @@ export function encodeStoredMessage(writer: ByteWriter, stored: StoredMessage): 
     lastProducer = { name: message.producer, host: hostOf(message.producer) }
   const bornHost = lastProducer.host
   const start = writer.length
-  encodeFixedPart(writer, stored, { body, flag: flagOf(message), bornAt, bornHost })
+  encodeFixedPart(writer, stored, {
+    body,
+    bodyCrc: crc32(body) | 0,
+    flag: flagOf(message),
+    bornAt,
+    bornHost,
+  })
   // Topic names are ASCII, and have at most 127 characters.
   writer.u8(topic.length)
   writer.utf8(topic)
@@ -76,12 +82,12 @@ const fixed = new DataView(fixedBytes.buffer)
 export function encodeFixedPart(
   writer: ByteWriter,
   place: MessagePlace,
-  sent: { body: Uint8Array; flag: number; bornAt: number; bornHost: Host },
+  sent: { body: Uint8Array; bodyCrc: number; flag: number; bornAt: number; bornHost: Host },
 ): void {
   const { offset, storeHost } = place
   const { body, bornHost } = sent
   fixed.setUint32(4, magic)
-  fixed.setUint32(8, crc32(body) & 0x7fff_ffff)
+  fixed.setUint32(8, sent.bodyCrc & 0x7fff_ffff)
   fixed.setUint32(12, place.queueId)
   fixed.setUint32(16, sent.flag)
   setLong(20, place.queueOffset)

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { crc32 } from 'node:zlib'
 import { createSeededRandom } from '@settee/kit/internal'
 import { ByteWriter } from '@settee/wire/internal'
 import { locateFields } from '../../core/message-record.ts'
@@ -70,8 +71,8 @@ it('a copied record has the same bytes as the encoded message', () => {
       reconsumeTimes: 0,
     }
     const [copied, encoded] = [new ByteWriter(), new ByteWriter()]
-    const record = locate(message)
-    if (record !== undefined && transcode(copied, record, place)) {
+    const source = { fields: locate(message), bodyCrc: crc32(message.body) }
+    if (transcode(copied, source, place)) {
       encodeStoredMessage(encoded, { ...place, message, extraProperties: '' })
       copiedCount++
     }

@@ -65,8 +65,14 @@ const tail = new Uint8Array(2 * maxHeadBytes)
 let usedTail = tail
 
 /** Returns false, and writes nothing, if the message must be decoded. */
-export function transcode(writer: ByteWriter, record: MessageRecord, place: MessagePlace): boolean {
-  const { bytes, bodyStart, bodyEnd } = record
+export function transcode(
+  writer: ByteWriter,
+  source: { readonly fields: MessageRecord | undefined; readonly bodyCrc: number },
+  place: MessagePlace,
+): boolean {
+  const { fields: record, bodyCrc } = source
+  if (record === undefined) return false
+  const { bytes, bodyStart, body } = record
   const { topic } = place
   // The suffix of a reused id has 17 characters.
   if (bodyStart > maxHeadBytes || bytes[record.tagAt - 17] === tilde) return false
@@ -80,8 +86,7 @@ export function transcode(writer: ByteWriter, record: MessageRecord, place: Mess
   if (usedTail.length !== end) usedTail = tail.subarray(0, end)
   const start = writer.length
   const bornHost = hosts.get(bytes, record.producerAt)
-  const body = bytes.subarray(bodyStart, bodyEnd)
-  encodeFixedPart(writer, place, { body, flag: 0, bornAt: record.bornAt, bornHost })
+  encodeFixedPart(writer, place, { body, bodyCrc, flag: 0, bornAt: record.bornAt, bornHost })
   writer.raw(usedTail)
   writer.patchU32(start, writer.length - start)
   return true

@@ -400,7 +400,7 @@ function encodeMessages(
       storeHost,
       reconsumeTimes,
     }
-    if (pulled instanceof PulledRecord && transcode(writer, pulled.record, place)) continue
+    if (pulled instanceof PulledRecord && transcode(writer, pulled.source, place)) continue
     const { message } = pulled
     encodeStoredMessage(writer, {
       ...place,
