@@ -27,5 +27,5 @@ export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
   'remoting-commit-covers-passed-retry': ['remoting/groups/retry-queue', 'if (!place.isReserved)', 'if (place === null)', { knownSeeds: [168] }],
   'remoting-growth-moves-keys': ['core/queue-layout', 'offset < end : hasKey(keptKeys, order)', 'offset < end : offset < end', { knownSeeds: [148, 80] }],
   'remoting-growth-misses-keys': ['server/topic-queues', 'keys.add(entryAt(loaded, offset).order)', 'void entryAt', { knownSeeds: [16] }],
-  'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(page, offset)]!', 'Math.max(...ends)', { knownSeeds: [12] }],
+  'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(topic, page, offset)]!', 'Math.max(...ends)', { knownSeeds: [12] }],
 })

@@ -218,7 +218,9 @@ async function findFinishedEnd(
 ): Promise<number> {
   const page = subscription.progress && subscription.topic.pageOf(offset)
   const loadedPage = page && (await store.peek(page).catch(() => undefined))
-  return loadedPage ? subscription.finishedEndOf(queueAt(loadedPage, offset)) : subscription.cursor
+  return loadedPage
+    ? subscription.finishedEndOf(queueAt(subscription.topic, loadedPage, offset))
+    : subscription.cursor
 }
 
 function deliveryOf(

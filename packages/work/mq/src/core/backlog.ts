@@ -61,7 +61,7 @@ function finishedEndsOf({ queues, subscriptions, end }: Topic, omitted?: Omitted
 /** Call this for a page in memory that a queue commits ahead of the cursor. */
 export function rememberQueueWeights(topic: TopicIndex, page: Page): void {
   if (topic.isFull(page) && !queueWeights.has(page))
-    queueWeights.set(page, weighQueues(page, topic.endOf(page), []))
+    queueWeights.set(page, weighQueues(topic, page, topic.endOf(page), []))
 }
 
 function uncommittedBytesOf(topic: Topic, page: Page, ends: readonly number[]): number {
@@ -69,7 +69,7 @@ function uncommittedBytesOf(topic: Topic, page: Page, ends: readonly number[]): 
   if (page.entries !== undefined) {
     rememberQueueWeights(topic, page)
     if (!topic.isFull(page) || ends.some((end) => end > page.offset && end < pageEnd))
-      return weighQueues(page, pageEnd, ends).reduce((sum, weight) => sum + weight)
+      return weighQueues(topic, page, pageEnd, ends).reduce((sum, weight) => sum + weight)
   }
   const weights = queueWeights.get(page)
   if (weights === undefined) return page.weightBytes
@@ -77,10 +77,15 @@ function uncommittedBytesOf(topic: Topic, page: Page, ends: readonly number[]): 
 }
 
 /** @param starts by queue, the first offset that counts. */
-function weighQueues(page: Page, pageEnd: number, starts: readonly number[]): number[] {
-  const weights = Array.from({ length: page.queues.count }, () => 0)
+function weighQueues(
+  topic: TopicIndex,
+  page: Page,
+  pageEnd: number,
+  starts: readonly number[],
+): number[] {
+  const weights = Array.from({ length: topic.queues.count }, () => 0)
   for (let offset = page.offset; offset < pageEnd; offset++) {
-    const queue = queueAt(page, offset)
+    const queue = queueAt(topic, page, offset)
     if (offset >= (starts[queue] ?? 0)) weights[queue]! += weightOf(entryAt(page, offset))
   }
   return weights
@@ -121,7 +126,7 @@ export function neededOffsets(topic: Topic, page: Page): number[] {
   const ends = page.entries !== undefined && topic.endOf(page) > cursor && finishedEndsOf(topic)
   const offsets: number[] = []
   for (let offset = page.offset; offset < topic.endOf(page); offset++) {
-    const end = ends ? ends[queueAt(page, offset)]! : cursor
+    const end = ends ? ends[queueAt(topic, page, offset)]! : cursor
     if (offset >= end || subscriptionsWithTasks.some((one) => one.taskAt(offset)))
       offsets.push(offset)
   }

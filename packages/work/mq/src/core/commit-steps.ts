@@ -41,7 +41,7 @@ export function planCommit(
     if (page?.entries === undefined) break
     rememberQueueWeights(topic, page)
     for (const end = Math.min(topic.endOf(page), target); offset < end; offset++) {
-      if (queueAt(page, offset) !== queue) continue
+      if (queueAt(topic, page, offset) !== queue) continue
       aheadCount++
       const { segment, tag, sizeBytes } = summaryAt(page, offset)
       if (segment < firstSegment || !subscription.takes(tag) || filtered?.has(offset)) continue
@@ -96,7 +96,7 @@ function advanceCursor(
     aheadCount -= removedCount
     if (page?.entries === undefined) break
     for (const end = Math.min(topic.endOf(page), highest); cursor < end; cursor++) {
-      if (cursor < offsets[queueAt(page, cursor)]!) aheadCount--
+      if (cursor < offsets[queueAt(topic, page, cursor)]!) aheadCount--
       else if (subscription.taskAt(cursor) === undefined) {
         isBlocked = summaryAt(page, cursor).segment >= firstSegment
         if (isBlocked) break

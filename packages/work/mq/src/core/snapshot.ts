@@ -235,15 +235,13 @@ function restoreTopic(state: QueueState, saved: ValueOf<typeof topic>): void {
     new Topic(saved.id, saved.name, saved.pageLength),
     saved.counts,
   )
-  const { queues } = liveTopic
   state.addTopic(liveTopic)
   for (const savedPage of saved.pages) {
     const isWritten = savedPage.entries.length === 0
     const restoredPage = isWritten
-      ? { ...savedPage, queues, entries: undefined }
+      ? { ...savedPage, entries: undefined }
       : {
           ...savedPage,
-          queues,
           entries: copyToView(savedPage.entries, liveTopic.pageLength * entryBytes),
           place: undefined,
         }

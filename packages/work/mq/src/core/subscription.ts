@@ -137,7 +137,7 @@ export class Subscription {
     let countedTwice = 0
     for (const offset of [...leases.open.keys(), ...leases.dead.keys()]) {
       const page = offset >= cursor ? topic.pageOf(offset) : undefined
-      if (page?.entries && offset >= progress.offsets[queueAt(page, offset)]!) countedTwice++
+      if (page?.entries && offset >= progress.offsets[queueAt(topic, page, offset)]!) countedTwice++
     }
     return lag - progress.aheadCount - countedTwice
   }
@@ -197,7 +197,7 @@ export class Subscription {
     let offset = Math.max(this.cursor, page.offset)
     for (; offset < end && work.length < maxCount; offset++) {
       if (progress !== undefined) {
-        const isCommitted = offset < progress.offsets[queueAt(page, offset)]!
+        const isCommitted = offset < progress.offsets[queueAt(this.topic, page, offset)]!
         if (isCommitted) passedCount++
         if (isCommitted || this.taskAt(offset) !== undefined) continue
       }

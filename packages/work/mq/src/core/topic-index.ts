@@ -12,8 +12,6 @@ import { QueueLayout } from './queue-layout.ts'
 export interface Page {
   /** The offset of the first entry. */
   readonly offset: number
-  /** Those of its topic. */
-  readonly queues: QueueLayout
   /** Undefined while the entries are only in the log. */
   entries: DataView | undefined
   /** Undefined until the page is full and written. */
@@ -94,7 +92,6 @@ export class TopicIndex {
   #openPage(offset: number): Page {
     const page: Page = {
       offset,
-      queues: this.queues,
       entries: new DataView(new ArrayBuffer(this.pageLength * entryBytes)),
       place: undefined,
       oldestSegment: Infinity,
@@ -118,13 +115,19 @@ export function summaryAt(page: Page, offset: number): EntrySummary {
 }
 
 /** The page's entries must be in memory. */
-export function queueAt(page: Page, offset: number): number {
-  return readQueue(page.entries!, (offset - page.offset) * entryBytes, offset, page.queues)
+export function queueAt(topic: TopicIndex, page: Page, offset: number): number {
+  return readQueue(page.entries!, (offset - page.offset) * entryBytes, offset, topic.queues)
 }
 
 /** The first offset of `queue` from `from` on, or else `end`. Both must lie on the page. */
-export function findInQueue(page: Page, queue: number, from: number, end: number): number {
+export function findInQueue(
+  topic: TopicIndex,
+  page: Page,
+  queue: number,
+  from: number,
+  end: number,
+): number {
   let offset = from
-  while (offset < end && queueAt(page, offset) !== queue) offset++
+  while (offset < end && queueAt(topic, page, offset) !== queue) offset++
   return offset
 }

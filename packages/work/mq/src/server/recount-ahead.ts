@@ -22,7 +22,7 @@ export async function countAhead(
     const loaded = await store.peek(page)
     const pageEnd = Math.min(topic.endOf(page), end)
     for (let offset = Math.max(start, page.offset); loaded && offset < pageEnd; offset++) {
-      if (offset >= offsets[queueAt(loaded, offset)]!) count--
+      if (offset >= offsets[queueAt(topic, loaded, offset)]!) count--
     }
   }
   return count

@@ -179,7 +179,7 @@ class Scan {
     this.#pageCount++
     for (this.next = Math.max(this.next, page.offset); this.next < pageEnd; this.next++) {
       if (this.#isComplete) return
-      if (queue !== undefined) this.next = findInQueue(page, queue, this.next, pageEnd)
+      if (queue !== undefined) this.next = findInQueue(this.#topic, page, queue, this.next, pageEnd)
       if (this.next === pageEnd) return
       const entry = entryAt(page, this.next)
       if (entry.segment < this.#store.state.firstSegment) continue

@@ -125,7 +125,12 @@ async function read(store: Store, topic: Topic, page: Page, offset: number): Pro
     if (segment < store.state.firstSegment) return []
     throw message
   }
-  const place = { topic: topic.name, topicId: topic.id, offset, queueId: queueAt(page, offset) }
+  const place = {
+    topic: topic.name,
+    topicId: topic.id,
+    offset,
+    queueId: queueAt(topic, page, offset),
+  }
   const extraProperties = describeOrigin(message, topic.name)
   return [{ ...place, message, queueOffset: offset, storedAt, reconsumeTimes: 0, extraProperties }]
 }

@@ -35,7 +35,7 @@ async function readPage(store: Store, topic: Topic, page: Page): Promise<Located
   const counts = Array.from({ length: topic.queues.count }, () => 0)
   for (let offset = page.offset; loaded && offset < topic.endOf(page); offset++) {
     const { segment, at } = entryAt(loaded, offset)
-    const queue = queueAt(loaded, offset)
+    const queue = queueAt(topic, loaded, offset)
     if (segment >= store.state.firstSegment) messages.push({ offset, queue, at })
     counts[queue]!++
   }

@@ -31,7 +31,8 @@ function queuesWithMessages(topic: Topic, from: number): Set<number> | undefined
   for (let offset = from; offset < topic.end;) {
     const page = topic.pageOf(offset)
     if (page?.entries === undefined) return undefined
-    for (const end = topic.endOf(page); offset < end; offset++) queues.add(queueAt(page, offset))
+    for (const end = topic.endOf(page); offset < end; offset++)
+      queues.add(queueAt(topic, page, offset))
   }
   return queues
 }
@@ -43,7 +44,7 @@ export function mayHaveMessages(topic: Topic, queue: number, from: number): bool
     const page = topic.pageOf(offset)
     if (page?.entries === undefined) return true
     for (const end = topic.endOf(page); offset < end; offset++)
-      if (queueAt(page, offset) === queue) return true
+      if (queueAt(topic, page, offset) === queue) return true
   }
   return false
 }

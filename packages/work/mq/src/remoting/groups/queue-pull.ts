@@ -158,7 +158,7 @@ export class QueuePull implements Waiter {
       const page = topic.pageOf(next)
       if (next >= aheadEnd || page?.entries === undefined) return false
       const end = Math.min(topic.endOf(page), aheadEnd)
-      next = findInQueue(page, this.queue, next, end)
+      next = findInQueue(topic, page, this.queue, next, end)
       if (next === end) continue
       const { segment, tag, at, sizeBytes } = summaryAt(page, next)
       if (this.#isWorthReading(tag, next)) {

@@ -21,7 +21,7 @@ export async function findLastMessage(
     const page = topic.pageOf(start)
     const loaded = page && (await store.peek(page))
     for (let offset = end - 1; loaded && offset >= start; offset--) {
-      if (queueAt(loaded, offset) !== queue) continue
+      if (queueAt(topic, loaded, offset) !== queue) continue
       const { segment, tag } = entryAt(loaded, offset)
       if (segment >= store.state.firstSegment && takes(tag)) return offset
     }
