@@ -178,7 +178,8 @@ test('a stalled peer is disconnected with a clear message, and no timer throws',
   const { port } = await startMute()
   const closed = Promise.withResolvers<SetteeError>()
   const peer = await openPeer(port, clock, { onClose: closed.resolve })
-  while (!peer.connection.isCongested) peer.call(new TestCall('x'.repeat(2 ** 20), 600_000))
+  // A backlog above 1 MiB would end the connection sooner, so no call may be that large.
+  while (!peer.connection.isCongested) peer.call(new TestCall('x'.repeat(2 ** 18), 600_000))
   const waiting = new TestCall('y', 600_000)
   peer.call(waiting)
   clock.advance(55_000)
