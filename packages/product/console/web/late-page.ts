@@ -3,7 +3,7 @@
  * first page receives live data. Waiting for a click would be too late: by then the control plane
  * may be down, or may have been upgraded and serve different files.
  */
-import { createElement, use, type ComponentType } from 'react'
+import { createElement, use, useSyncExternalStore, type ComponentType } from 'react'
 import { defineMessages, type Language, type Messages } from './messages/translate.ts'
 import type { PageProps } from './section-definition.ts'
 
@@ -13,6 +13,8 @@ type Page = ComponentType<PageProps>
 export class PageLoadError extends Error {}
 
 const fetchers = new Set<() => Promise<unknown>>()
+const messageListeners = new Set<() => void>()
+let loadedCount = 0
 
 /**
  * Declares a lazily loaded page: `latePage(async () => (await import('./queues.tsx')).QueuesPage)`.
@@ -44,8 +46,22 @@ export function lateMessages(
   load: () => Promise<Messages<'nav'>>,
 ): Messages<'nav'> {
   const messages = defineMessages({ nav: nav.en }, { nav: nav.zh })
-  fetchers.add(async () => Object.assign(messages, await load()))
+  fetchers.add(async () => {
+    Object.assign(messages, await load())
+    loadedCount++
+    for (const listener of messageListeners) listener()
+  })
   return messages
+}
+
+/** Renders the component again when late messages have arrived. */
+export function useLateMessages(): void {
+  useSyncExternalStore(subscribe, () => loadedCount)
+}
+
+function subscribe(listener: () => void): () => void {
+  messageListeners.add(listener)
+  return () => messageListeners.delete(listener)
 }
 
 /** Fetches all late pages that are not loaded yet. */

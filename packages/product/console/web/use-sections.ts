@@ -1,5 +1,6 @@
 /** The loaded sections, for the pages that combine data of all services. */
 import { createContext, useContext } from 'react'
+import { useLateMessages } from './late-page.ts'
 import type { LoadedSection } from './section-definition.ts'
 import { useLanguage } from './messages/language.tsx'
 import {
@@ -28,6 +29,7 @@ export type TranslateModuleMessage = (
 ) => string
 
 export function useModuleMessage(): TranslateModuleMessage {
+  useLateMessages()
   const sections = useSections()
   const { language } = useLanguage()
   return ({ module, message }, key, values = {}) => {
