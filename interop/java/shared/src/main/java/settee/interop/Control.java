@@ -49,10 +49,18 @@ public final class Control {
     System.setOut(System.err);
   }
 
-  /** A port of 127.0.0.1 that is free now, for servers that cannot listen on port 0. */
+  /**
+   * A port of 127.0.0.1 that is free now, for servers that cannot listen on port 0. It lies below
+   * the ports of outgoing connections, one of which could otherwise take it first.
+   */
   public static int findFreePort() throws IOException {
-    try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return socket.getLocalPort();
+    for (int attempt = 1; ; attempt++) {
+      int port = 13_000 + (int) (Math.random() * 2000);
+      try (var socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+        return socket.getLocalPort();
+      } catch (IOException error) {
+        if (attempt == 100) throw error;
+      }
     }
   }
 
