@@ -1,6 +1,6 @@
 /**
- * Parses the JSON headers of sends and pulls as the Java client writes them, in less than half the
- * time of `JSON.parse` (measured for a send: 0.9 against 2.0 us).
+ * Parses the JSON headers of sends and pulls as the Java client writes them. For a send, this takes
+ * less than half the time of `JSON.parse` (measured: 0.9 against 2.0 us).
  */
 
 /** A JSON string that has no escapes. */
