@@ -2,7 +2,7 @@
  * The properties of a remoting message: a list of `name 0x01 value 0x02`, which RocketMQ's own
  * properties share with those of the application.
  */
-import { removeSuffix, sentIdOf } from '../../core/message-id.ts'
+import { sentIdOf } from '../../core/message-id.ts'
 import { isPlacementHeader, keysHeader, producerGroupHeader } from '../../core/queue-id.ts'
 import { isTraceProperty, xidName } from '../../rocketmq/protocol/mapping.ts'
 import { maxListBytes } from '../../protocol/lenient-message.ts'
@@ -136,6 +136,3 @@ export function findRequester(properties: readonly Property[]): string | undefin
   for (const { name, value } of properties) if (name === requesterName) return value
   return undefined
 }
-
-/** The id that the producer gave to a message, if that was a usual one; see `sentIdOf`. */
-export const senderIdOf: (id: string) => string = removeSuffix

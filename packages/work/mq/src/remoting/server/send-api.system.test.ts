@@ -14,8 +14,8 @@ import {
 } from '../../../test/support/remoting-fixture.ts'
 import { createCaller, names } from '../../../test/support/rocketmq-fixture.ts'
 import { maxBodyBytes, type Envelope } from '../../protocol/message.ts'
+import { removeSuffix } from '../../core/message-id.ts'
 import { requestCodes, responseCodes } from '../protocol/codes.ts'
-import { senderIdOf } from '../protocol/properties.ts'
 import { QueueLayout } from '../../core/queue-layout.ts'
 import { flagOf, queueOf } from '../queues.ts'
 
@@ -168,7 +168,7 @@ test('a repeated send is stored once, and another message with the same id is no
   assert.deepEqual(await sendAll(), ['0', '1', '2', '3', '4'])
   await fixture.restart()
   assert.deepEqual(await sendAll(), ['0', '1', '2', '3', '5'])
-  const ids = (await readAll(fixture)).map(({ id }) => senderIdOf(id))
+  const ids = (await readAll(fixture)).map(({ id }) => removeSuffix(id))
   assert.deepEqual(ids, ['ID', 'ID', 'ID', 'next', 'ID', 'ID'])
 })
 

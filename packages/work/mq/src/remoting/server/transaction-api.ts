@@ -1,12 +1,13 @@
 /** Ends half messages, and asks the members of a producer group about those that stay open. */
 import { ByteWriter } from '@settee/wire/internal'
+import { removeSuffix } from '../../core/message-id.ts'
 import { nameOf, type Half } from '../../core/state.ts'
 import { badOption, mqError } from '../../errors.ts'
 import { checkText, type Envelope } from '../../protocol/message.ts'
 import { HalfChecker, type CheckProgress } from '../../server/half-checker.ts'
 import { brokerName, requestCodes, responseCodes, sysFlags } from '../protocol/codes.ts'
 import { readInteger, readText, type Command, type Frame } from '../protocol/frame.ts'
-import { encodeProperty, senderIdOf } from '../protocol/properties.ts'
+import { encodeProperty } from '../protocol/properties.ts'
 import { encodeStoredMessage, formatOffsetId } from '../protocol/stored-message.ts'
 import { noOffset, parsePhysicalOffset, queueOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
@@ -119,7 +120,7 @@ function createCheck(
     bname: brokerName,
     commitLogOffset: BigInt(`0x${offsetMsgId.slice(16)}`).toString(),
     tranStateTableOffset: '0',
-    msgId: senderIdOf(id),
+    msgId: removeSuffix(id),
     transactionId: id,
     offsetMsgId,
   }
