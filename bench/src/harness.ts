@@ -109,6 +109,8 @@ export interface Workload {
   readonly processes?: readonly Pick<BenchProcess, 'cpuUs'>[]
   /** Whether this process's CPU time belongs to the operations too. Default true. */
   readonly ownCpu?: boolean
+  /** Reads the database's CPU time in us, for `databaseCpuUsPerOp`. Default: no such metric. */
+  databaseCpuUs?(): number
   /** Resolves when the background work of the operations is done. Its CPU time is counted. */
   settled?(): Promise<void>
   /** The default of both durations is 4,000 ms, and 1,000 ms in a quick run. */
@@ -130,6 +132,7 @@ export async function measure(workload: Workload, options: BenchOptions): Promis
   await runLoop(workload, warmUpMs, createHistogram())
   await workload.settled?.()
   const latencies = createHistogram()
+  const databaseBeforeUs = workload.databaseCpuUs?.() ?? 0
   const cpuBeforeUs = await cpuUs(workload)
   const { starts, elapsedMs } = await runLoop(workload, durationMs, latencies)
   await workload.settled?.()
@@ -139,6 +142,9 @@ export async function measure(workload: Workload, options: BenchOptions): Promis
     opsPerSecond: (ops * 1000) / elapsedMs,
     opsPerCpuSecond: (ops * 1e6) / cpuSpentUs,
     cpuUsPerOp: cpuSpentUs / ops,
+    ...(workload.databaseCpuUs && {
+      databaseCpuUsPerOp: (workload.databaseCpuUs() - databaseBeforeUs) / ops,
+    }),
     p50Ms: latencies.quantile(0.5),
     p99Ms: latencies.quantile(0.99),
   }

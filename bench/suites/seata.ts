@@ -14,7 +14,6 @@ import type { BenchOptions, BenchProcess, Figures, Report, Row } from '@settee/b
 import { startEchoFloor } from '@settee/bench/echo-floor'
 import { addRounds, inTurns, nameFailure } from '@settee/bench/rounds'
 import { buildSeataServer } from '../../interop/suites/seata/seata-server.ts'
-import { measureAtOverhead } from './seata/at-overhead.ts'
 import { connectBareLoad } from './seata/bare-load.ts'
 import { seataServerVersion, startJavaServer } from './seata/java-server.ts'
 import { connectLoad, type Load } from './tx/load.ts'
@@ -37,10 +36,7 @@ const loadNames = ['1', '64', '256']
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('seata', options)
-  const chosen = casesOf(options, [...loadNames, 'at'])
-  const loads = chosen.filter((name) => loadNames.includes(name)).map(Number)
-  if (loads.length > 0) await compareCoordinators(report, loads, options)
-  if (chosen.includes('at')) await measureAtOverhead(report, options)
+  await compareCoordinators(report, casesOf(options, loadNames).map(Number), options)
   return report.rows()
 }
 

@@ -1,10 +1,10 @@
 /**
- * The floor of an UPDATE in AT mode on PostgreSQL: a program with the same statements, round trips
- * and flushes that checks, encodes and decodes nothing. It writes values into the SQL text and uses
- * the simple protocol, which is the cheapest way to send two statements together with `pg`.
+ * The floor of an UPDATE in AT mode on PostgreSQL: the lock comes first, and then one prepared
+ * statement checks the table's version, changes the row and stores its old and new text. The program
+ * encodes and decodes nothing, and cannot roll back.
  *
  * ```
- * begin → BEGIN, UPDATE → register → INSERT undo_log, COMMIT → commit      later: DELETE undo_log
+ * begin and register → WITH … UPDATE … INSERT undo_log → commit      later: DELETE undo_log
  * ```
  */
 import { once } from 'node:events'
@@ -15,8 +15,6 @@ import type pg from 'pg'
 import { startEchoFloor } from '@settee/bench/echo-floor'
 
 const frame = Buffer.alloc(64)
-/** About as long as the real undo log. */
-const undoLog = 'x'.repeat(1200)
 /** The same as between AT mode's deletions. */
 const deletionPauseMs = 20
 
@@ -25,9 +23,16 @@ export interface Floor {
   close(): Promise<void>
 }
 
-/** @param updateSql the UPDATE as AT mode sends it, with the row's id as `$1`. */
+/** @param updateSql the UPDATE of `account`. It ends with its condition, in which `$1` is the row's id. */
 export async function startFloor(pool: pg.Pool, folder: string, updateSql: string): Promise<Floor> {
-  const [beforeId, afterId] = updateSql.split('$1')
+  const versionSql = "SELECT xmin FROM pg_class WHERE oid = 'account'::regclass"
+  const version = (await pool.query<{ xmin: string }>(versionSql)).rows[0]!.xmin
+  const changeSql = `
+    WITH changed AS (
+      ${updateSql} AND (${versionSql}) = '${version}' RETURNING old::text || new::text AS images
+    )
+    INSERT INTO undo_log (branch_id, xid, context, rollback_info, log_status, log_created, log_modified)
+    SELECT $2, 'floor', '', convert_to(images, 'UTF8'), 0, now(), now() FROM changed`
   const coordinator = await connectCoordinator(folder)
   const committed: number[] = []
   let lastBranchId = 0
@@ -46,13 +51,12 @@ export async function startFloor(pool: pg.Pool, folder: string, updateSql: strin
     async update(id) {
       const branchId = ++lastBranchId
       await coordinator.call()
-      const client = await pool.connect()
-      await client.query(`BEGIN; ${beforeId}${id}${afterId}`)
-      await coordinator.call()
-      await client.query(
-        `INSERT INTO undo_log VALUES (DEFAULT, ${branchId}, 'floor', '', '${undoLog}', 0, now(), now()); COMMIT`,
-      )
-      client.release()
+      const { rowCount } = await pool.query({
+        name: 'floor',
+        text: changeSql,
+        values: [id, branchId],
+      })
+      if (rowCount !== 1) throw new Error(`The floor has not changed the row ${id}.`)
       await coordinator.call()
       committed.push(branchId)
       deletion ??= deleteCommitted()
