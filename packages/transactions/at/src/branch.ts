@@ -20,6 +20,7 @@ import {
 } from '@settee/tx/internal/resource'
 import type { Long } from '@settee/wire/internal'
 import { readBackoff, reportFailed, type LockEnvironment } from './global-lock.ts'
+import type { LockFirst } from './lock-first.ts'
 import { lockKeysOf, type LockableRecords } from './lock-keys.ts'
 import type { OutsideWriteMonitor } from './outside-writes.ts'
 import { noteCommit } from './retry-on-lock-conflict.ts'
@@ -45,6 +46,7 @@ export interface BranchEnvironment extends LockEnvironment {
   /** The Java package prefix of the Seata clients that may read the undo logs. */
   readonly undoNamespace: SeataNamespace
   readonly outsideWrites: OutsideWriteMonitor
+  readonly lockFirst?: LockFirst | undefined
   /** Identifies the database of one connection. Only that connection's environment has it. */
   readonly readStamp?: (() => string | Promise<string>) | undefined
 }

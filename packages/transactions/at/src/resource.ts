@@ -26,6 +26,7 @@ import {
 } from '@settee/tx/internal/resource'
 import type { BranchEnvironment } from './branch.ts'
 import type { DirtyReport } from './dirty-report.ts'
+import { createLockFirst } from './lock-first.ts'
 import { OutsideWriteMonitor, type OutsideOptions } from './outside-writes.ts'
 import type { SeataNamespace } from './undo/jackson-codec.ts'
 import { describeBranch, undoBranch, type UndoDialect } from './undo-branch.ts'
@@ -60,6 +61,11 @@ export interface AtOptions extends OutsideOptions {
    * a connection and for its first response is capped at 10,000.
    */
   readonly phaseTwoTimeoutMs?: number
+  /**
+   * Whether a statement that names its primary key takes the global lock before it runs, which
+   * saves round trips. Default true.
+   */
+  readonly lockFirst?: boolean
   /** Called when the rollback of a branch needs an operator. */
   readonly onDirty?: (report: DirtyReport) => void
   readonly clock?: Clock
@@ -80,6 +86,7 @@ export const atOptionNames: OptionNames<Omit<AtOptions, keyof ResourceHost>> = {
   tableTtlMs: true,
   rollbackLockTimeoutMs: true,
   phaseTwoTimeoutMs: true,
+  lockFirst: true,
   onDirty: true,
 }
 
@@ -125,6 +132,7 @@ export function branchEnvironmentOf(
     port: options.port,
     holdLocks: options.holdLocks,
     outsideWrites,
+    lockFirst: createLockFirst(options, options.clock ?? systemClock),
     undoNamespace: options.undoNamespace ?? 'org.apache.seata',
     limits: {
       lockWaitMs: atOption('lockWaitMs', lockWaitMs, 10_000, durationOrZeroRange),

@@ -1,0 +1,199 @@
+/**
+ * Phase one for a statement whose row is known before it runs. All databases share this code.
+ *
+ * ```
+ * register branch → one statement that changes the row, writes the undo log and commits
+ *                     ├ nothing written → withdraw the branch → ordinary path (branch.ts)
+ *                     └ no response     → write the rollback marker → withdraw the branch
+ * ```
+ *
+ * No row lock protects the time between the registration and the write. After a rollback, the
+ * rollback marker stops a late write. Nothing would stop it after a commit, so the commit is held
+ * until the outcome is known.
+ */
+import { runOutside } from '@settee/drivers/internal'
+import { isSetteeError, type Clock } from '@settee/kit/internal'
+import { BranchType, type InternalResourceHost } from '@settee/tx/internal/resource'
+import type { Long } from '@settee/wire/internal'
+import type { BranchEnvironment } from './branch.ts'
+import { noteCommit } from './retry-on-lock-conflict.ts'
+import type { BranchKey } from './undo/undo-log.ts'
+import { watchUndoLog } from './watch.ts'
+
+/** One execution of a statement, with the database-specific operations. */
+export interface KeyedWrite<Result> {
+  readonly xid: string
+  /** An object that all executions of the statement share, such as its plan. */
+  readonly plan: object
+  /** The table's name in the undo log. */
+  readonly tableName: string
+  readonly lockKeys: string
+  /** What `describeStatements` returns for the change. */
+  readonly statement: string
+  /**
+   * Changes the row, writes the undo log and commits. It must not wait for a lock, and must write
+   * nothing if a later branch of the transaction has an undo row.
+   * @returns undefined if nothing was written, and the ordinary path should run the statement.
+   */
+  run(branch: BranchKey): Promise<Result | undefined>
+  /** Whether an error of `run` proves that nothing was or will be committed. */
+  isDefiniteFailure(error: unknown): boolean
+  /** Commits the rollback marker through another connection. Rejects if the branch has a row. */
+  fence(branch: BranchKey): Promise<void>
+}
+
+type Host = Required<Pick<InternalResourceHost, 'holdCommit' | 'canWithdraw' | 'withdrawBranch'>>
+
+/** How long a row takes the ordinary path after an attempt on it has missed, in ms. */
+const rowPauseMs = 1000
+const maxPausedRows = 1000
+/** After this many misses in a row, a statement tries only one in `probeInterval` executions. */
+const maxMisses = 8
+const probeInterval = 32
+
+/** Returns undefined if the option is off, or if the host lacks an operation. */
+export function createLockFirst(
+  options: Partial<Host> & { readonly lockFirst?: boolean },
+  clock: Clock,
+): LockFirst | undefined {
+  const { lockFirst, holdCommit, canWithdraw, withdrawBranch } = options
+  if (lockFirst === false || !holdCommit || !canWithdraw || !withdrawBranch) return undefined
+  return new LockFirst({ holdCommit, canWithdraw, withdrawBranch }, clock)
+}
+
+export class LockFirst {
+  readonly #host: Host
+  readonly #clock: Clock
+  /** The end of each pause, by lock keys. */
+  readonly #pausedRows = new Map<string, number>()
+  /** The executions of each plan since its last success. */
+  readonly #misses = new WeakMap<object, number>()
+
+  constructor(host: Host, clock: Clock) {
+    this.#host = host
+    this.#clock = clock
+  }
+
+  /** Whether this process commits the transaction, and its coordinator withdraws branches. */
+  isOffered(xid: string): boolean {
+    const release = this.#holdCommit(xid, '')
+    release?.()
+    return release !== undefined
+  }
+
+  /**
+   * Call it only if `isOffered`.
+   * @param environment that of the connection, which has its stamp.
+   * @returns undefined if nothing was written, and the ordinary path must run the statement.
+   */
+  async run<Result>(
+    environment: BranchEnvironment,
+    write: KeyedWrite<Result>,
+  ): Promise<Result | undefined> {
+    const { xid, plan, lockKeys } = write
+    if (this.#isPaused(write)) return undefined
+    const branchId = await register(environment, write)
+    const result =
+      branchId === undefined ? undefined : await this.#write(environment, write, { xid, branchId })
+    if (result === undefined) {
+      this.#misses.set(plan, (this.#misses.get(plan) ?? 0) + 1)
+      if (this.#pausedRows.size >= maxPausedRows) this.#pausedRows.clear()
+      this.#pausedRows.set(lockKeys, this.#clock.monotonic() + rowPauseMs)
+    } else this.#misses.delete(plan)
+    return result
+  }
+
+  /** A miss costs up to three round trips, so busy rows and statements that keep missing pause. */
+  #isPaused({ plan, lockKeys }: KeyedWrite<unknown>): boolean {
+    const untilMs = this.#pausedRows.get(lockKeys)
+    if (untilMs !== undefined && this.#clock.monotonic() < untilMs) return true
+    const misses = this.#misses.get(plan) ?? 0
+    if (misses < maxMisses || misses % probeInterval === 0) return false
+    this.#misses.set(plan, misses + 1)
+    return true
+  }
+
+  #holdCommit(xid: string, work: string): (() => void) | undefined {
+    return this.#host.canWithdraw(xid) ? this.#host.holdCommit(xid, work) : undefined
+  }
+
+  async #write<Result>(
+    environment: BranchEnvironment,
+    write: KeyedWrite<Result>,
+    branch: BranchKey,
+  ): Promise<Result | undefined> {
+    // The transaction's work may have ended during the registration.
+    const release = this.#holdCommit(branch.xid, write.statement)
+    let result: Result | undefined
+    try {
+      if (release) result = await watchUndoLog(environment, 'write', () => write.run(branch))
+    } catch (error) {
+      if (write.isDefiniteFailure(error)) {
+        release!()
+        await this.#withdraw(environment, branch)
+      } else if (await this.#fence(environment, write, branch)) release!()
+      else noteCommit()
+      throw error
+    }
+    release?.()
+    if (result === undefined) await this.#withdraw(environment, branch)
+    else {
+      noteCommit()
+      environment.outsideWrites.noteWrite(write.tableName, 'inside')
+    }
+    return result
+  }
+
+  /**
+   * Whether the write can never commit. That needs the withdrawal too, because the commit of a
+   * branch would delete its marker.
+   */
+  async #fence(
+    environment: BranchEnvironment,
+    write: KeyedWrite<unknown>,
+    branch: BranchKey,
+  ): Promise<boolean> {
+    return (
+      (await succeeds(runOutside(() => write.fence(branch)))) && this.#withdraw(environment, branch)
+    )
+  }
+
+  /** A branch that stays has no undo log, and merely keeps its lock until the transaction ends. */
+  #withdraw({ resourceId }: BranchEnvironment, { xid, branchId }: BranchKey): Promise<boolean> {
+    return succeeds(this.#host.withdrawBranch(xid, { branchId, resourceId }))
+  }
+}
+
+/**
+ * Registers without a wait. Returns undefined after a refusal, which does not concern a statement
+ * that matches no row.
+ */
+async function register(
+  { port, resourceId, readStamp }: BranchEnvironment,
+  { xid, lockKeys, statement }: KeyedWrite<unknown>,
+): Promise<Long | undefined> {
+  const registration = {
+    xid,
+    branchType: BranchType.AT,
+    resourceId,
+    lockKeys,
+    lockWaitMs: 0,
+    holdsRowLocks: false,
+    statement,
+    stamp: await readStamp?.(),
+  }
+  try {
+    return await port.registerBranch(registration)
+  } catch (error) {
+    if (isSetteeError(error, 'SETTEE_TX_LOCK_CONFLICT')) return undefined
+    if (isSetteeError(error, 'SETTEE_TX_BRANCH_REFUSED')) return undefined
+    throw error
+  }
+}
+
+function succeeds(work: Promise<void>): Promise<boolean> {
+  return work.then(
+    () => true,
+    () => false,
+  )
+}
