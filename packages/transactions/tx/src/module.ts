@@ -77,6 +77,12 @@ export const tx: Module = defineModule({
       summary:
         'Whether a commit may carry the messages and jobs of its transaction. Release 0.2.0 cannot read such a commit.',
     },
+    withdraw: {
+      type: 'boolean',
+      default: true,
+      summary:
+        'Whether an AT branch may take its lock before its statement, and withdraw if it writes nothing. Release 0.3.0 cannot read a withdrawal.',
+    },
     'clean-up-period': {
       type: 'durationMs',
       default: defaultCleanUpPeriodMs,
@@ -113,6 +119,7 @@ export const tx: Module = defineModule({
       journal,
       archive,
       carryPolicy: createCarryPolicy(ctx, settings.carry),
+      allowsRecord: () => settings.withdraw && !describeEarlierNode(cluster?.peers, 4),
       localConfirms,
       ...(advertise !== '' && { advertisedAddress: advertise }),
       maxBeginsPerSecond: settings['max-begins'],

@@ -99,6 +99,11 @@ export interface TxServerOptions {
   readonly archive?: TransactionArchive | undefined
   /** Lets commits carry branches. The `tx` module passes one. Default: none. */
   readonly carryPolicy?: CarryPolicy
+  /**
+   * Whether the coordinator may now withdraw branches, or reserve xids. Release 0.3.0 cannot read
+   * those records. Default: only if no other node shares the journal.
+   */
+  readonly allowsRecord?: (feature: 'withdraw' | 'reserve') => boolean
   /** Confirms carried branches in this process. The `tx` module passes one. Default: none. */
   readonly localConfirms?: Pick<LocalConfirms, 'call'>
   /** Limits of transactions, branches, locks and history. */
@@ -205,6 +210,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   meter: true,
   archive: true,
   carryPolicy: true,
+  allowsRecord: true,
   localConfirms: true,
   limits: true,
   phaseTwo: true,
@@ -281,6 +287,7 @@ class SeataTxServer implements TxServer {
       onFailed: options.onFailed,
       meter: options.meter,
       archive: options.archive,
+      allowsRecord: options.allowsRecord,
       onLead: () => this.#onLead(),
       ...(options.limits !== undefined && { core: options.limits }),
       ...(options.phaseTwo !== undefined && { phaseTwo: options.phaseTwo }),

@@ -11,6 +11,7 @@ import { txError } from '../errors.ts'
 import { CarryOffer, maxCarriedBytes, maxCarriedCount } from '../protocol/carried.ts'
 import type { CarriedBranch } from '../protocol/carried.ts'
 import type { GlobalBeginResponse } from '../protocol/index.ts'
+import { readCarryOffer } from '../protocol/offers.ts'
 import { commitOrExplain, isGone, readStatus, rollBackByXid } from './by-xid.ts'
 import { checkOutsideCallersTry } from './callers-try.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
@@ -43,8 +44,9 @@ export class HeldBranches {
   /** Call it in the turn in which the response has arrived. */
   static ifOffered(
     ports: HeldBranchesPorts,
-    { xid, extraData: offer }: GlobalBeginResponse,
+    { xid, extraData }: GlobalBeginResponse,
   ): HeldBranches | undefined {
+    const offer = readCarryOffer(extraData)
     const isOffered = offer === CarryOffer.unchecked || offer === CarryOffer.checked
     return isOffered ? new HeldBranches(ports, xid, offer) : undefined
   }

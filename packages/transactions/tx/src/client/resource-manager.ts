@@ -28,8 +28,10 @@ import { addLocation, readsFormerIds } from '../protocol/branch-location.ts'
 import { markXid } from '../protocol/carried.ts'
 import { deniedCode } from '../protocol/denial.ts'
 import { leavingSoon } from '../protocol/global-end.ts'
+import { withdrawalData } from '../protocol/offers.ts'
 import type { SeataPeer } from '../protocol/peer.ts'
 import {
+  BranchStatus,
   BranchType,
   ExceptionCode,
   fromWireOrdinal,
@@ -256,6 +258,12 @@ export class ResourceManager implements BranchPort {
         findRefusal: (response) => this.#findRefusal(response, { xid, resourceId }),
       },
     )
+  }
+
+  /** See `InternalResourceHost`. */
+  withdrawBranch(xid: string, branch: { branchId: Long; resourceId: string }): Promise<void> {
+    const failure = { branchType: BranchType.AT, status: BranchStatus.PhaseOne_Failed }
+    return this.reportBranch(xid, { ...branch, ...failure, applicationData: withdrawalData })
   }
 
   async isLockable(xid: string, resourceId: string, lockKeys: string): Promise<boolean> {

@@ -150,9 +150,14 @@ export interface ResourceHost {
    * Unless the returned function has been called, `tx.run` rolls back instead of committing, with
    * an error that names `work`.
    *
+   * @param settled if the work is still running, `tx.run` waits for this, at most until its timeout.
    * @returns undefined if another process began the transaction and will commit it.
    */
-  holdCommit?(xid: string | undefined, work: string): (() => void) | undefined
+  holdCommit?(
+    xid: string | undefined,
+    work: string,
+    settled?: Promise<unknown>,
+  ): (() => void) | undefined
   /**
    * Waits in the coordinator's queue for global locks, for work outside global transactions.
    *
@@ -182,6 +187,16 @@ export interface InternalResourceHost extends ResourceHost {
    * @returns false or undefined if the caller must register the branch.
    */
   holdBranch?(registration: BranchRegistration): Promise<boolean> | undefined
+  /** Whether `tx.run` runs `xid` in this process, and its coordinator has offered withdrawal. */
+  canWithdraw?(xid: string): boolean
+  /**
+   * Removes an AT branch that has not written and never will, and frees the locks that no other
+   * branch of the transaction may need. Once it has resolved, a later commit does not call the
+   * branch. Idempotent. A coordinator that can no longer withdraw keeps the locks until the end.
+   *
+   * @throws the errors of {@link BranchPort.reportBranch}. The branch may then still exist.
+   */
+  withdrawBranch?(xid: string, branch: { branchId: Long; resourceId: string }): Promise<void>
 }
 
 /** The members of `Tx` that resources use. */

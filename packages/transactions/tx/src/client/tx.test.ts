@@ -75,7 +75,7 @@ describe('run', () => {
         version: '2.6.0',
         applicationId: 'order',
         transactionServiceGroup: 'default_tx_group',
-        extraData: 'settee-carry=1\n',
+        extraData: 'settee-carry=1\nsettee-offers=1\n',
       },
     ])
     assert.equal(coordinator.ofType(GlobalBegin)[0]!.timeoutMs, 3000)

@@ -32,6 +32,7 @@ import { MessageType, type GlobalStatus } from '../protocol/index.ts'
 import { asksToCarry } from '../protocol/carried.ts'
 import { asksForConstraintLocks } from '../protocol/constraint-lock.ts'
 import { searchArchive } from '../protocol/global-end.ts'
+import { asksForOffers, withdrawalOffer } from '../protocol/offers.ts'
 import { encodeProof, proofAudience } from '../protocol/proof.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
 import { parseXid } from '../protocol/xid.ts'
@@ -42,6 +43,7 @@ import {
   rollBackByXid,
   type TransactionStatus,
 } from './by-xid.ts'
+import { CommitHolds } from './commit-holds.ts'
 import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
 import { rollbackStatusOf } from './global-outcome.ts'
 import { currentTurn, HeldBranches } from './held-branches.ts'
@@ -240,7 +242,7 @@ export class SeataTx implements Tx {
   readonly resources: InternalResourceHost
   readonly #runningWork = new Set<Promise<unknown>>()
   /** For each transaction begun here, the work that must succeed before it may commit. */
-  readonly #commitHolds = new Map<string | undefined, Set<{ readonly work: string }>>()
+  readonly #commitHolds = new Map<string | undefined, CommitHolds>()
   /** For each transaction that runs here, the branches that its commit will carry. */
   readonly #heldBranches = new Map<string, HeldBranches>()
   /** The transactions that `pause` has rolled back, while their work still runs. */
@@ -282,7 +284,10 @@ export class SeataTx implements Tx {
       // Both connections go to the same coordinator, so only this connection reports outages.
       onOutage: onWarning,
       onRecovered: (address) => log.info(`the coordinator at ${address} is reachable again`),
-      registration: () => ({ type: MessageType.RegisterTM, ...identify(asksToCarry) }),
+      registration: () => ({
+        type: MessageType.RegisterTM,
+        ...identify(asksToCarry + asksForOffers),
+      }),
     })
     this.#resourceLink = new CoordinatorLink({
       ...linkOptions,
@@ -309,11 +314,9 @@ export class SeataTx implements Tx {
         holdLocks(this.#manager, this.#resources, request, (commit) => void this.#track(commit)),
       connect: () => this.#resourceLink.register(),
       holdBranch: (branch) => this.#heldBranches.get(branch.xid)?.hold(branch),
-      holdCommit: (xid, work) => {
-        const hold = { work }
-        const commitHolds = this.#commitHolds.get(xid)?.add(hold)
-        return commitHolds && (() => void commitHolds.delete(hold))
-      },
+      canWithdraw: (xid) => this.#commitHolds.get(xid)?.canWithdraw === true,
+      withdrawBranch: (xid, branch) => this.#resources.withdrawBranch(xid, branch),
+      holdCommit: (xid, work, settled) => this.#commitHolds.get(xid)?.add(work, settled),
     }
     this.#managerLink.register()
     openClients.add(this.#forSteps)
@@ -475,7 +478,8 @@ export class SeataTx implements Tx {
     const deadlineMs = Math.min(outerContext.deadlineMs ?? Infinity, timesOutAtMs)
     const context = { ...outerContext, xid, deadlineMs }
     const pendingWork = new PendingWork(context)
-    this.#commitHolds.set(xid, new Set())
+    const holds = new CommitHolds(begun.extraData.includes(withdrawalOffer))
+    this.#commitHolds.set(xid, holds)
     const ports = { manager: this.#manager, resources: this.#resources, link: this.#resourceLink }
     const held = HeldBranches.ifOffered({ ...ports, currentTurn }, begun)
     if (held !== undefined) this.#heldBranches.set(xid, held)
@@ -484,9 +488,10 @@ export class SeataTx implements Tx {
       const workResult = await runWithContext(context, work)
       held?.close()
       result = await pendingWork.finish(workResult, (text) => notAwaitedError(name, text))
+      holds.canWithdraw = false
+      if (holds.unfinishedWork !== undefined) await holds.settle(this.#clock, timesOutAtMs)
       if (this.#clock.monotonic() > timesOutAtMs) throw timedOutError(xid, timeoutMs)
-      const [hold] = this.#commitHolds.get(xid)!
-      if (hold !== undefined) throw unfinishedWorkError(xid, hold.work)
+      if (holds.unfinishedWork !== undefined) throw unfinishedWorkError(xid, holds.unfinishedWork)
       if (beforeCommit !== undefined) await beforeCommit(xid, result)
       if (this.#earlyRollbacks.has(xid)) throw displacedError(xid)
     } catch (error) {

@@ -81,10 +81,14 @@ function findRefusal(
 /** Moves the carried branches from the end of the list to their positions. */
 function arrange({ branches }: Transaction, command: CarriedCommitCommand): void {
   const carriedBranches = branches.splice(-command.branches.length)
+  // A position also counts the branches that were withdrawn.
+  const storedBefore = command.branches.map(
+    ({ position }) => branches.findLastIndex(({ order }) => order <= position) + 1,
+  )
   let nextIndex = 0
   for (const [insertedCount, branch] of carriedBranches.entries()) {
     if (command.isTrusted) branch.marks = { ...branch.marks, isTrusted: true }
-    const index = Math.max(command.branches[insertedCount]!.position + insertedCount, nextIndex)
+    const index = Math.max(storedBefore[insertedCount]! + insertedCount, nextIndex)
     branches.splice(index, 0, branch)
     nextIndex = index + 1
   }

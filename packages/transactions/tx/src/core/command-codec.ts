@@ -19,6 +19,7 @@
  *     13 erase          xid
  *     14 carriedCommit  xid clientId isTrusted(1) count(4),
  *                       then each: id(8) position(4) resourceId applicationData
+ *     15 withdrawBranch xid id(8)
  *
  * A text is length(4) and UTF-8. Never reuse a code: later releases read these records.
  */
@@ -44,6 +45,7 @@ const Code = {
   skipTime: 12,
   erase: 13,
   carriedCommit: 14,
+  withdrawBranch: 15,
 } as const
 
 const lastBranchType = 4
@@ -81,6 +83,8 @@ export function encodeCommand(command: Command, writer: ByteWriter): void {
       writer.u8(command.status)
       writeText(writer, command.applicationData)
       return
+    case 'withdrawBranch':
+      return writer.i64(command.branchId)
     case 'globalReport':
       writer.u8(command.status)
       return
@@ -165,6 +169,8 @@ function decodeFields(reader: ByteReader): Command {
         applicationData: readText(reader),
         now,
       }
+    case Code.withdrawBranch:
+      return { kind: 'withdrawBranch', xid, branchId: readSafeInteger(reader), now }
     case Code.commit:
       return { kind: 'commit', xid, now }
     case Code.carriedCommit:

@@ -49,6 +49,12 @@ export interface ReportBranchCommand extends OnTransaction {
   readonly applicationData: string
 }
 
+/** Removes an AT branch that has written nothing; see withdrawal.ts. */
+export interface WithdrawBranchCommand extends OnTransaction {
+  readonly kind: 'withdrawBranch'
+  readonly branchId: number
+}
+
 export interface CommitCommand extends OnTransaction {
   readonly kind: 'commit'
 }
@@ -150,6 +156,7 @@ export type Command =
   | BeginCommand
   | RegisterBranchCommand
   | ReportBranchCommand
+  | WithdrawBranchCommand
   | CommitCommand
   | CarriedCommitCommand
   | RollbackCommand

@@ -24,6 +24,7 @@ import type { CommandResult } from './result.ts'
 import { skipTime } from './skip-time.ts'
 import type { CoordinatorState } from './state.ts'
 import { isCommitting, isRollingBack, timeoutStartOf } from './transaction.ts'
+import { withdrawBranch } from './withdrawal.ts'
 
 /** Applies one committed command. */
 export function applyCommand(state: CoordinatorState, command: Command): CommandResult {
@@ -34,6 +35,8 @@ export function applyCommand(state: CoordinatorState, command: Command): Command
       return registerBranch(state, command)
     case 'reportBranch':
       return reportBranch(state, command)
+    case 'withdrawBranch':
+      return withdrawBranch(state, command)
     case 'commit':
       return commit(state, command)
     case 'carriedCommit':

@@ -119,7 +119,7 @@ export function viewTransaction(
 ): TransactionDetail {
   return {
     ...summarize(transaction, schedule),
-    branches: transaction.branches.map((branch) => viewBranch(transaction, branch, schedule)),
+    branches: transaction.branches.map((_, index) => viewBranch(transaction, index, schedule)),
     locks: transaction.branches.flatMap((branch) =>
       branch.locks.map(({ resourceId, table, key, branchId, since }) => ({
         resourceId,
@@ -305,10 +305,11 @@ function formatTime(at: number): string {
   return new Date(at).toISOString()
 }
 
-function viewBranch(transaction: Transaction, branch: Branch, schedule: RetrySchedule): BranchView {
+function viewBranch(transaction: Transaction, index: number, schedule: RetrySchedule): BranchView {
+  const branch = transaction.branches[index]!
   return {
     branchId: String(branch.branchId),
-    order: branch.order,
+    order: index + 1,
     type: nameOf(BranchType, branch.type) as keyof typeof BranchType,
     ...viewXa(branch),
     resourceId: branch.resourceId,

@@ -63,6 +63,8 @@ export interface RegistrarPorts {
     command: RegisterBranchCommand,
     done: (error: SetteeError | undefined, result: CommandResult | undefined) => void,
   ) => void
+  /** Returns a new branch id. Default: a registration always keeps its id. */
+  readonly nextId?: () => number
   /** Called when a request starts to wait, because `nextDueAt` may have changed. */
   readonly onWait: () => void
 }
@@ -82,6 +84,7 @@ export class Registrar {
   readonly #queue: LockQueue<Attempt>
   readonly #wokenWaiters = new Queue<LockWaiter<Attempt>>()
   #isTryingWoken = false
+  #lastProposedId = 0
 
   constructor(state: CoordinatorState, ports: RegistrarPorts, options: LockQueueOptions = {}) {
     this.#state = state
@@ -186,7 +189,18 @@ export class Registrar {
     this.#ports.onWait()
   }
 
-  #propose(attempt: Attempt, waiter: LockWaiter<Attempt> | null, now: number): void {
+  /**
+   * Keeps branch ids in the order of registration, although requests overtake those that wait. A
+   * branch that locks first recognises the undo logs of later branches by their ids.
+   */
+  #withLatestId(attempt: Attempt): Attempt {
+    const newId = attempt.branchId < this.#lastProposedId ? this.#ports.nextId?.() : undefined
+    this.#lastProposedId = newId ?? attempt.branchId
+    return newId === undefined ? attempt : { ...attempt, branchId: newId }
+  }
+
+  #propose(original: Attempt, waiter: LockWaiter<Attempt> | null, now: number): void {
+    const attempt = this.#withLatestId(original)
     const { reply, branchId } = attempt
     const lockWaitedMs = waiter === null ? 0 : Math.max(now - waiter.since, 0)
     this.#ports.propose(buildCommand(attempt, lockWaitedMs, now), (error, result) => {

@@ -26,6 +26,7 @@ import { answered, refused, type CommandResult } from './result.ts'
 import type { CoordinatorState } from './state.ts'
 import {
   applicationOf,
+  countRegistrations,
   findBranch,
   isFailed,
   isRollingBack,
@@ -53,7 +54,7 @@ export function registerBranch(
   const { statement, marks } = readBranch(command.applicationData)
   transaction.branches.push({
     branchId,
-    order: transaction.branches.length + 1,
+    order: countRegistrations(transaction) + 1,
     type: command.branchType,
     resourceId,
     clientId,
@@ -72,6 +73,7 @@ export function registerBranch(
       xa: { since: now, hasProof: marks.reportsPhaseOne === true },
     }),
   })
+  if (locks.length < countKeys(rowsOrRefusal)) transaction.branches.at(-1)!.sharesLocks = true
   transaction.openCount++
   if (command.lockWaitedMs > 0) {
     const reason = txMessageCatalog.format('tx.lockWaited', {
@@ -146,6 +148,12 @@ function checkRegistration(
   } catch (error) {
     return branchNotStored(command, messageOf(error))
   }
+}
+
+function countKeys(rows: readonly TableLocks[]): number {
+  let count = 0
+  for (const { keys } of rows) count += keys.length
+  return count
 }
 
 const noRows: readonly TableLocks[] = []

@@ -162,6 +162,7 @@ export function finish(
     branch.applicationData = ''
     branch.marks = noBranchOptions
     branch.dirty = ''
+    if (branch.sharesLocks) delete branch.sharesLocks
   }
   transaction.openCount = 0
   transaction.sagaCall = null

@@ -46,6 +46,8 @@ export interface Branch {
   isEnded: boolean
   /** Rows that this branch was the first of its transaction to lock. */
   locks: readonly RowLock[]
+  /** The branch also needs a row that an earlier branch has locked. */
+  sharesLocks?: true
   /** Attempts of phase two that failed. */
   failureCount: number
   /** Wall time of the first failed attempt in ms; null when none failed. */
@@ -115,6 +117,8 @@ export interface Transaction {
   endedAt: number | null
   /** All registered branches in order, including ended ones. */
   readonly branches: Branch[]
+  /** How many branches were removed from that list; see withdrawal.ts. */
+  withdrawnCount?: number
   /** How many branches have not ended. */
   openCount: number
   /** Saga: the one call that ends the whole transaction; null in other modes and before the end. */
@@ -245,6 +249,11 @@ export function splitClientId(clientId: string): { processId: string; callerHash
 // These patterns match the address at the end, because application names may also contain colons.
 const beforeIpv4 = /^(.*):(?:\d+\.){3}\d+:\d+$/
 const beforeIpv6 = /^(.*?):[\da-f]*:[\da-f:]*(?:%\w+)?:\d+$/i
+
+/** How many branches have registered so far, including withdrawn ones. */
+export function countRegistrations({ branches, withdrawnCount = 0 }: Transaction): number {
+  return branches.length + withdrawnCount
+}
 
 export function findBranch(transaction: Transaction, branchId: number): Branch | undefined {
   if (branchId === sagaBranchId) return transaction.sagaCall ?? undefined

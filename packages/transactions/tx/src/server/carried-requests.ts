@@ -2,7 +2,7 @@
 import { declined } from '../core/carried-commit.ts'
 import { findRefusal } from '../core/coordinator.ts'
 import { branchNotStored } from '../core/refusal.ts'
-import type { Transaction } from '../core/transaction.ts'
+import { countRegistrations, type Transaction } from '../core/transaction.ts'
 import { asksToCarry, CarryOffer, decodeCarried, maxCarriedCount } from '../protocol/carried.ts'
 import { readRequiredRight } from '../protocol/denial.ts'
 import { GlobalStatus, type BranchRegisterRequest } from '../protocol/index.ts'
@@ -71,7 +71,7 @@ export function findPosition(
   const granted = grants.get(transaction) ?? new Set()
   if (granted.size === maxCarriedCount) return undefined
   grants.set(transaction, granted.add(describeGrant(rights, branch)))
-  return transaction.branches.length
+  return countRegistrations(transaction)
 }
 
 /** The caller has checked the right to end the transaction. */

@@ -59,7 +59,7 @@ import { refused, type CommandResult, type Effect } from '../core/result.ts'
 import type { CoordinatorState } from '../core/state.ts'
 import { badOption } from '../errors.ts'
 import type { CarriedBranch } from '../protocol/carried.ts'
-import { GlobalStatus } from '../protocol/status.ts'
+import { BranchStatus, GlobalStatus } from '../protocol/status.ts'
 import { createCoordinatorTime, LeaderTimeEstimate } from './coordinator-time.ts'
 import { chooseEndOptions } from './early-ends.ts'
 import { notExecuted } from './failures.ts'
@@ -88,6 +88,8 @@ export interface CoordinatorShellOptions {
   readonly onFailed: (error: SetteeError) => void
   /** Called when this process becomes the leader. */
   readonly onLead?: () => void
+  /** See `TxServerOptions`. */
+  readonly allowsRecord?: ((feature: 'withdraw' | 'reserve') => boolean) | undefined
   readonly meter?: Meter | undefined
   readonly archive?: TransactionArchive | undefined
   readonly core?: CoordinatorOptions
@@ -182,6 +184,7 @@ export class CoordinatorShell implements Service {
       now: () => this.#now(),
       propose: (command: RegisterBranchCommand, done: Reply) =>
         this.#propose(command, done, newWork),
+      nextId: () => this.#ids.next(this.#now()),
       onWait: () => this.#runDueWork(),
     }
     this.#registrar = new Registrar(this.#machine.state, ports, options.lockQueue)
@@ -334,6 +337,19 @@ export class CoordinatorShell implements Service {
     reply: Reply,
   ): void {
     this.#propose({ kind: 'reportBranch', ...report, now: this.#now() }, reply)
+  }
+
+  /** Whether AT branches can be withdrawn now. */
+  get canWithdraw(): boolean {
+    return this.#options.allowsRecord?.('withdraw') ?? this.#options.journal.confirm === undefined
+  }
+
+  /** Without {@link canWithdraw}, the branch counts as failed and keeps its locks. */
+  withdrawBranch(xid: string, branchId: number, reply: Reply): void {
+    if (this.canWithdraw)
+      return this.#propose({ kind: 'withdrawBranch', xid, branchId, now: this.#now() }, reply)
+    const status = BranchStatus.PhaseOne_Failed
+    this.reportBranch({ xid, branchId, status, applicationData: '' }, reply)
   }
 
   globalReport(xid: string, status: GlobalStatus, reply: Reply): void {

@@ -2,8 +2,8 @@
  * Shares global locks between a resource id and the id that releases before 0.4.0 give the same
  * pool. Several databases can have one former id, and they do not block each other.
  *
- * A request is only checked against the locks of the related ids, and acquires none there. That is
- * enough, because a branch holds the database's row locks until its registration is stored.
+ * A request is only checked against the locks of the related ids, and acquires none there. It is
+ * checked again when it has been stored, so the later of two concurrent requests sees the earlier.
  */
 import { readLockOptions } from '../core/application-data.ts'
 import { lockConflict, type LockConflict, type Refusal } from '../core/refusal.ts'

@@ -48,6 +48,7 @@ import {
 } from '../protocol/global-end.ts'
 import { unmarkXid } from '../protocol/carried.ts'
 import { asksForConstraintLocks, constraintLockOffer } from '../protocol/constraint-lock.ts'
+import { asksForOffers, withdrawalData, withdrawalOffer } from '../protocol/offers.ts'
 import { readOrphan } from '../protocol/orphan.ts'
 import { decodeProof, decodeToken, proofAudience } from '../protocol/proof.ts'
 import { appendRefusal, explainUnknownCaller } from '../protocol/refusal.ts'
@@ -300,11 +301,17 @@ export class Session implements Channel {
           type: MessageType.GlobalBeginResult,
           ...outcome,
           xid: isBegun ? xid : '',
-          extraData: isBegun ? offerCarrying(this.#shell, this, this.#identity!.extraData) : '',
+          extraData: isBegun ? this.#listOffers() : '',
         })
       },
       this.entry,
     )
+  }
+
+  #listOffers(): string {
+    const { extraData } = this.#identity!
+    const mayWithdraw = extraData.includes(asksForOffers) && this.#shell.canWithdraw
+    return offerCarrying(this.#shell, this, extraData) + (mayWithdraw ? withdrawalOffer : '')
   }
 
   #commit({ xid, extraData }: GlobalCommitRequest, reply: Reply): void {
@@ -339,15 +346,23 @@ export class Session implements Channel {
       { xid, branchType, resourceId, clientId: owner.clientId, lockKeys: lockKey, applicationData },
       (refusal, error, branchId) => {
         if (error !== undefined) return this.fail(message.type, error, respond)
-        if (refusal === null) {
-          this.formerIds?.noteBranch(message)
-          return respond({ type, ...success, branchId })
-        }
+        if (refusal === null) return this.#confirmBranch(message, branchId, respond)
         this.#afterLeadershipCheck(message, respond, () =>
           respond({ type, ...this.#buildResult(refusal), branchId: 0 }),
         )
       },
       this.#isOpen,
+    )
+  }
+
+  /** Responds for a stored branch, unless a related id has got one of its locks meanwhile. */
+  #confirmBranch(message: BranchRegisterRequest, branchId: number, respond: Respond): void {
+    const type = MessageType.BranchRegisterResult
+    this.formerIds?.noteBranch(message)
+    const conflict = this.formerIds?.findRefusal(message)
+    if (!conflict) return respond({ type, ...success, branchId })
+    this.#shell.withdrawBranch(message.xid, branchId, () =>
+      respond({ type, ...this.#buildResult(conflict), branchId: 0 }),
     )
   }
 
@@ -397,12 +412,17 @@ export class Session implements Channel {
     // The stored resource counts, not the one that the report names.
     const denial = branch && this.rights.checkBranch(branch)
     if (denial !== undefined) return this.fail(message.type, denial, respond)
+    const isWithdrawal = applicationData === withdrawalData
     // The branch's registration may be on its way through the journal, ahead of this report.
     if (transaction !== undefined && branch === undefined && this.rights.restrictsReports) {
       return this.#afterLeadershipCheck(message, respond, () =>
-        reply(undefined, refused(unknownBranch(xid, branchId))),
+        reply(
+          undefined,
+          isWithdrawal ? answered(transaction.status) : refused(unknownBranch(xid, branchId)),
+        ),
       )
     }
+    if (isWithdrawal) return this.#shell.withdrawBranch(xid, branchId, reply)
     this.#shell.reportBranch({ xid, branchId, status, applicationData }, reply)
   }
 
