@@ -98,10 +98,10 @@ export interface Engine {
   dropSnapshots(before: SnapshotKey): Promise<void>
   dropBatches(before: number): Promise<void>
   /**
-   * For an engine that shares its connections. Returns whether the next call will have one without
-   * waiting. If not, `onReady` is called when it will.
+   * For an engine that shares its connections. Returns whether a batch of this size would be sent
+   * without waiting. If not, `onReady` is called when it is time to ask again.
    */
-  reserve?(onReady: () => void): boolean
+  reserve?(onReady: () => void, batchBytes?: number): boolean
   /** Whether the next call will reject, because the server has changed since the last one. */
   hasServerChanged?(): boolean
   /** Rejects the calls in progress and all later calls. */

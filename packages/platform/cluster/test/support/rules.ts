@@ -10,6 +10,7 @@ import { cluster } from '../../src/module.ts'
 import { TestCluster } from '../../src/testing.ts'
 import { checkEngineRules, takeCheckpointsUnderLoad } from './engine-rules.ts'
 import { away, batchOf, JournalFixture, insist, origin } from './fixture.ts'
+import { checkSharedStatements } from './shared-rules.ts'
 import { checkTableCreation, checkTables } from './table-rules.ts'
 
 export interface Subject {
@@ -27,6 +28,7 @@ export function checkRules(subject: Subject): void {
   describe('as every engine', () => checkEngineRules(async () => new JournalFixture(subject.url)))
   describe('the fence', () => checkFence(subject))
   describe('commits', () => checkCommits(subject))
+  describe('shared statements', () => checkSharedStatements(subject.url, subject.waiting))
   describe('checkpoints', () => checkCheckpoints(subject))
   describe('what cannot be trusted', () => checkDamage(subject))
   describe('the tables', () => checkTables(subject.url))

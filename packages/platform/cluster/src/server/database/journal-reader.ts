@@ -9,7 +9,7 @@ export const fromBatches = 'FROM settee_batch WHERE cluster = ?'
 /** Its values come from {@link readLeaseValues}. */
 export function buildReadLeaseSql(dialect: Dialect): string {
   return `SELECT ${dialect.isPrimary} AS is_primary,
-      epoch, leader, address, beat, acknowledged, checkpoint, history, loss,
+      cluster, epoch, leader, address, beat, acknowledged, checkpoint, history, loss,
       (${dialect.selectEnd('MIN', `${fromBatches} AND number >= ?`)}) AS first,
       (${dialect.selectEnd('MAX', fromBatches)}) AS last,
       (SELECT checksum ${fromBatches} AND number = ?) AS checksum FROM settee_lease WHERE cluster = ?`

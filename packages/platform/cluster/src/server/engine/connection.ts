@@ -53,6 +53,11 @@ export class EngineConnection {
     return this.#reserved?.isWaiting !== true
   }
 
+  /** Whether the next statement may run elsewhere. Only `query` ends a reservation. */
+  get canShare(): boolean {
+    return this.#reserved === undefined && this.#end === undefined
+  }
+
   hasServerChanged(): boolean {
     return (this.#generation ?? this.owner.generation) !== this.owner.generation
   }
@@ -87,7 +92,7 @@ export class EngineConnection {
     const loan = (this.#loan ??= this.#borrow(isLease))
     try {
       if (loan.isWaiting) await loan.ready
-      if (loan.isUsable) this.#checkGeneration()
+      if (loan.isUsable) this.checkGeneration()
       return await loan.query(text, values)
     } catch (cause) {
       throw this.fail(cause)
@@ -109,7 +114,8 @@ export class EngineConnection {
     return this.owner.borrow({ ...this.#options, kind: isLease && kind === 'log' ? 'lease' : kind })
   }
 
-  #checkGeneration(): void {
+  /** To be called when a statement has its connection. @throws DatabaseFailure. */
+  checkGeneration(): void {
     this.#generation ??= this.owner.generation
     if (this.hasServerChanged())
       throw new DatabaseFailure('away', 'its server has restarted, or another one has taken over')

@@ -18,6 +18,7 @@ import { readLeaseValues, toLeaseView } from '../database/journal-reader.ts'
 import { journalTimeoutMs } from '../database/owner.ts'
 import { EngineConnection } from './connection.ts'
 import { JournalSchema } from './journal-schema.ts'
+import { SharedStatements, type CallKind, type Participant } from './shared-statements.ts'
 
 /** Up to this many batches are read without checking their sizes first. */
 const maxUncheckedBatches = 64
@@ -61,7 +62,7 @@ export async function openEngine(url: string): Promise<SqlEngine> {
 
 /**
  * Returns an engine that borrows a connection for each call. Throws like {@link openEngine}.
- * @param subject see `LoanTerms`.
+ * @param subject see `LoanTerms`. Engines of the kind `log` that have one share their statements.
  */
 export async function openPooledEngine(
   { owner, name }: JournalPlace,
@@ -71,7 +72,7 @@ export async function openPooledEngine(
   await owner.load()
   const timeoutMs = kind === 'log' ? journalTimeoutMs : checkpointTimeoutMs
   const connection = new EngineConnection(owner, { kind, timeoutMs, subject, isExclusive: false })
-  return new SqlEngine(connection, name)
+  return new SqlEngine(connection, name, kind === 'log' ? subject : undefined)
 }
 
 /** Opens an engine for `SharedJournal`. @param subject names the journal in incidents. */
@@ -108,14 +109,19 @@ export class SqlEngine implements Engine {
   readonly #cluster: string
   readonly #appendSql: string
   readonly #readLeaseSql: string
+  readonly #participant: Participant
+  readonly #shared: SharedStatements | undefined
   #lowerBound = { number: 0, failureCount: 0 }
   #isInTransaction = false
 
-  constructor(connection: EngineConnection, cluster: string) {
+  /** @param subject if set, the engine shares statements with the node's other journals. */
+  constructor(connection: EngineConnection, cluster: string, subject = '') {
     const { dialect } = connection.owner
     this.#connection = connection
     this.#dialect = dialect
     this.#cluster = cluster
+    this.#participant = { connection, journal: cluster, subject }
+    this.#shared = subject === '' ? undefined : SharedStatements.join(this.#participant)
     this.#appendSql = `INSERT INTO settee_batch (cluster, number, epoch, checksum, bytes)
       SELECT l.cluster, b.number + 1, l.epoch, ?, ?
       FROM settee_lease l JOIN settee_batch b ON b.cluster = l.cluster AND b.number = ?
@@ -216,7 +222,9 @@ export class SqlEngine implements Engine {
 
   async readLease(number: number): Promise<LeaseView> {
     const values = readLeaseValues(this.#cluster, this.#minBatchNumber, number)
-    const [row] = (await this.#connection.query(this.#readLeaseSql, values, true)).rows
+    const row =
+      (await this.#share('readLease', this.#readLeaseSql, values)) ??
+      (await this.#connection.query(this.#readLeaseSql, values, true)).rows[0]
     if (row === undefined) throw corrupt('the lease')
     if (!row['is_primary']) throw this.#connection.fail(demotedFailure())
     const view = toLeaseView(row)
@@ -275,8 +283,10 @@ export class SqlEngine implements Engine {
     )
   }
 
-  reserve(onReady: () => void): boolean {
-    return this.#connection.reserve(onReady)
+  reserve(onReady: () => void, batchBytes = 0): boolean {
+    return this.#shared?.accepts(this.#participant, batchBytes)
+      ? this.#shared.reserve(this.#participant, onReady)
+      : this.#connection.reserve(onReady)
   }
 
   hasServerChanged(): boolean {
@@ -285,16 +295,27 @@ export class SqlEngine implements Engine {
 
   async append({ epoch, leader }: Fence, { number, sum, bytes }: Batch): Promise<boolean> {
     const values = [sum, bufferOf(bytes), number - 1, this.#cluster, epoch, leader]
-    const isStored = await this.#execute(this.#appendSql, values)
+    const isStored =
+      (await this.#share('append', this.#appendSql, values, bytes.length)) !== undefined ||
+      (await this.#execute(this.#appendSql, values))
     if (isStored) this.#connection.owner.noteProgress(this.#cluster, { epoch, last: number })
     return isStored
   }
 
-  beat({ epoch, leader }: Fence, acknowledged: number, checkpoint: string): Promise<boolean> {
-    return this.#updateLease(
-      `UPDATE settee_lease SET beat = beat + 1, acknowledged = ?, checkpoint = ?
-        WHERE ${fenceCondition} AND ${this.#dialect.isPrimary} AND EXISTS (SELECT 1 ${fromBatches} AND number = ?)`,
-      [acknowledged, checkpoint, this.#cluster, epoch, leader, this.#cluster, acknowledged],
+  async beat({ epoch, leader }: Fence, acknowledged: number, checkpoint: string): Promise<boolean> {
+    const text = `UPDATE settee_lease SET beat = beat + 1, acknowledged = ?, checkpoint = ?
+        WHERE ${fenceCondition} AND ${this.#dialect.isPrimary} AND EXISTS (SELECT 1 ${fromBatches} AND number = ?)`
+    const values = [
+      acknowledged,
+      checkpoint,
+      this.#cluster,
+      epoch,
+      leader,
+      this.#cluster,
+      acknowledged,
+    ]
+    return (
+      (await this.#share('renew', text, values)) !== undefined || this.#updateLease(text, values)
     )
   }
 
@@ -351,6 +372,18 @@ export class SqlEngine implements Engine {
 
   close(): void {
     this.#connection.close()
+    this.#shared?.leave(this.#participant)
+  }
+
+  /** The result is undefined unless a shared statement has done the work of `text`. */
+  #share(
+    kind: CallKind,
+    text: string,
+    values: readonly unknown[],
+    batchBytes = 0,
+  ): Promise<Row | undefined> | undefined {
+    if (!this.#shared?.accepts(this.#participant, batchBytes)) return undefined
+    return this.#shared.run(this.#participant, kind, text, values)
   }
 
   async #queryRows(text: string, values: readonly unknown[]): Promise<readonly Row[]> {

@@ -306,8 +306,10 @@ export class SharedJournal implements JournalGroup, StreamLog {
     const pending = this.#outbox.findDue()
     this.#hasNewWork = false
     if (pending === undefined) return undefined
-    // While the batch waits for a connection, it takes more records, and the member renews the lease.
-    if (!this.#isStopping && this.#engine.reserve?.(() => this.wake()) === false) return undefined
+    // While the batch waits for its write, it takes more records, and the member renews the lease.
+    const { length } = pending.writer
+    if (!this.#isStopping && this.#engine.reserve?.(() => this.wake(), length) === false)
+      return undefined
     if (this.#outbox.batches.length === 1) this.#linger.reset()
     pending.sentAtMs = this.#options.clock.monotonic()
     if (this.flushCount === 0) openTerm(pending.writer, this.#options.id)
