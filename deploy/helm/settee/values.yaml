@@ -37,6 +37,8 @@ journal:
 partitions:
   # The cluster grows to this number, and never shrinks.
   count: 1
+  # even: all nodes lead partitions. load (recommended): only as many as the load needs.
+  placement: even
   # The databases of partitions that are not in that of the journal, with whole URLs:
   # '3=postgres://… 4-5=postgres://…'. Name a database before its partition exists, and keep it.
   journals: ''

@@ -51,6 +51,9 @@
 {{- if gt (int $partitions.count) 1 }}
 - { name: SETTEE_PARTITIONS, value: {{ quote $partitions.count }} }
 {{- end }}
+{{- if eq ($partitions.placement | default "even") "load" }}
+- { name: SETTEE_PARTITION_PLACEMENT, value: load }
+{{- end }}
 {{- if or $partitions.journals $partitions.existingSecret }}
 - name: SETTEE_PARTITION_JOURNALS
   valueFrom:

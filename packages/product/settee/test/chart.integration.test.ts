@@ -123,6 +123,7 @@ test('passwords and variables keep every character', () => {
 test('the nodes and a restore get the partitions, and applications reach their port', async () => {
   const config = configOf(postgres, 'postgres')
   assert.equal(config['partitions'], 6)
+  assert.equal(config['partition.placement'], 'load')
   const journals = (config['partition.journals'] as Secret).reveal()
   assert.equal(journals, valueSets.postgres.partitions.journals)
   assert.equal(configOf(raft, 'raft')['partitions'], 1)

@@ -19,6 +19,10 @@ const messages = defineMessages(
     share: 'Share of new work',
     database: 'Database',
     placement: 'Partitions by node',
+    even: 'Placement: even. All nodes lead partitions.',
+    load: 'Placement: load. Only as many nodes lead as the load needs.',
+    cpuShare: 'CPU load',
+    memoryShare: 'Memory used',
     node: 'Node',
     state: 'State',
     leads: 'Leads',
@@ -43,6 +47,10 @@ const messages = defineMessages(
     share: '新任务占比',
     database: '数据库',
     placement: '各节点的分区',
+    even: '放置策略：even。所有节点都负责分区。',
+    load: '放置策略：load。负责分区的节点数随负载增减。',
+    cpuShare: 'CPU 负载',
+    memoryShare: '内存占用',
     node: '节点',
     state: '状态',
     leads: '负责的分区',
@@ -71,7 +79,7 @@ export function PartitionsPanel(): ReactNode {
               <Panel title={t('partitions')} aside={t('hint')}>
                 <PartitionTable items={view.items} />
               </Panel>
-              <Panel title={t('placement')}>
+              <Panel title={t('placement')} aside={t(view.placement === 'load' ? 'load' : 'even')}>
                 <NodeTable {...view} />
               </Panel>
             </>
@@ -106,7 +114,7 @@ function PartitionTable({ items }: Pick<Partitions, 'items'>): ReactNode {
       key: 'share',
       title: t('share'),
       align: 'end',
-      render: ({ share }) => `${Math.round(100 * share)} %`,
+      render: ({ share }) => formatShare(share),
     },
     {
       key: 'database',
@@ -119,15 +127,25 @@ function PartitionTable({ items }: Pick<Partitions, 'items'>): ReactNode {
   return <RecordTable label={t('partitions')} columns={columns} rows={items} rowKey={rowKey} />
 }
 
-function NodeTable({ items, drained }: Partitions): ReactNode {
-  const { t } = useMessages(messages)
+function formatShare(share: number | undefined): string | null {
+  return share === undefined ? null : `${Math.round(100 * share)} %`
+}
+
+function listNodes({ items, drained, nodes = [] }: Partitions) {
   const addresses = new Set([...items.flatMap((one) => [one.leader, one.standby]), ...drained])
+  for (const { address } of nodes) addresses.add(address)
   addresses.delete('')
-  const rows = [...addresses].sort().map((address) => ({
+  return [...addresses].sort().map((address) => ({
+    ...nodes.find((one) => one.address === address),
     address,
     isDrained: drained.includes(address),
     led: items.filter(({ leader }) => leader === address).map(({ partition }) => partition),
   }))
+}
+
+function NodeTable(view: Partitions): ReactNode {
+  const { t } = useMessages(messages)
+  const rows = listNodes(view)
   const activeCount = rows.filter(({ isDrained }) => !isDrained).length
   const columns: readonly Column<(typeof rows)[number]>[] = [
     {
@@ -150,6 +168,12 @@ function NodeTable({ items, drained }: Partitions): ReactNode {
       render: ({ led }) =>
         led.length === 0 ? null : t('led', { count: led.length, list: led.join(', ') }),
     },
+    ...(['cpuShare', 'memoryShare'] as const).map((key): Column<(typeof rows)[number]> => ({
+      key,
+      title: t(key),
+      align: 'end',
+      render: (row) => formatShare(row[key]),
+    })),
     {
       key: 'action',
       title: t('action'),

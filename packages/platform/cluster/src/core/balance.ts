@@ -21,11 +21,18 @@ export interface BalanceInput {
   readonly canRun: (node: string, partition: number) => boolean
 }
 
-/** Moves as few leaders as possible. The main node gets the smaller share. */
-export function balance(input: BalanceInput): Assignment[] {
+/**
+ * Moves as few leaders as possible. The main node gets the smaller share.
+ *
+ * @param leadingCount how many of the nodes lead partitions. The others are only standbys.
+ */
+export function balance(
+  input: BalanceInput,
+  leadingCount: number = input.nodes.length,
+): Assignment[] {
   const { mainNode, leaders, previous } = input
   const holders = leaders.map((_, partition) => findHolder(input, partition))
-  const rooms = computeQuotas(input, holders)
+  const rooms = computeQuotas(input, holders, leadingCount)
   const targets = holders.map((_, partition) => (partition === 0 ? mainNode : ''))
   // After a failure, a standby may hold more than its share. It passes on what it has just taken
   // over, so that the partitions that the failure has not affected keep running.
@@ -66,15 +73,17 @@ function candidatesOf({ nodes, canRun }: BalanceInput, partition: number): reado
 function computeQuotas(
   { mainNode, nodes }: BalanceInput,
   holders: readonly string[],
+  leadingCount: number,
 ): Map<string, number> {
   const countOf = (node: string): number => holders.filter((holder) => holder === node).length
   const others = nodes
     .filter((node) => node !== mainNode)
     .sort((one, other) => countOf(other) - countOf(one) || (one < other ? -1 : 1))
-  const quotas = new Map<string, number>()
+    .slice(0, leadingCount - Number(nodes.includes(mainNode)))
+  const quotas = new Map(nodes.map((node) => [node, 0]))
   let rest = holders.length - 1
   if (nodes.includes(mainNode)) {
-    quotas.set(mainNode, Math.max(Math.floor(holders.length / nodes.length) - 1, 0))
+    quotas.set(mainNode, Math.max(Math.floor(holders.length / leadingCount) - 1, 0))
     rest -= quotas.get(mainNode)!
   }
   for (const [i, node] of others.entries())

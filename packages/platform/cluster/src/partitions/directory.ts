@@ -1,6 +1,7 @@
 /** What the nodes have told each other about their replicas of the partitions. */
 import type { Cluster, ClusterNode } from '@settee/boot/internal'
 import { balance, type Assignment } from '../core/balance.ts'
+import type { LoadInput, LoadPlanner, NodeLoad } from '../core/load-planner.ts'
 
 export interface ReplicaReport {
   readonly partition: number
@@ -20,6 +21,8 @@ export interface NodeReport {
   /** The `host:port` at which applications reach the node's partitions. */
   readonly clientAddress: string
   readonly replicas: readonly ReplicaReport[]
+  /** Missing from a node of release 0.3.0. */
+  readonly load?: NodeLoad
   /** Only from the leader of the main journal. */
   readonly plan?: readonly Assignment[] | undefined
 }
@@ -77,17 +80,25 @@ export class Directory {
   }
 
   /** If no node is eligible, all are, so that no check can leave a partition without a leader. */
-  computePlan(count: number, previous: readonly Assignment[]): Assignment[] {
+  computePlan(
+    count: number,
+    previous: readonly Assignment[],
+    planner?: LoadPlanner,
+    nowMs = 0,
+  ): Assignment[] {
     // A former main leader that has not noticed its replacement hangs, although it is still reachable.
     const isOutdated = ({ id, report }: ReportingNode): boolean =>
       id !== this.#cluster.self.id && report.replicas.some(({ partition }) => partition === 0)
     const eligible = this.nodes.filter((node) => node.report.isEligible && !isOutdated(node))
-    return balance({
+    const input: LoadInput = {
       mainNode: this.#cluster.self.id,
       nodes: (eligible.length > 0 ? eligible : this.nodes).map(({ id }) => id).sort(),
       leaders: Array.from({ length: count }, (_, partition) => this.leaders[partition]?.id ?? ''),
       previous,
       canRun: (node, partition) => !this.replicaOf(node, partition)?.problem,
-    })
+      loadOf: (node) => this.#reports.get(node)?.load,
+      nowMs,
+    }
+    return planner?.plan(input) ?? balance(input)
   }
 }

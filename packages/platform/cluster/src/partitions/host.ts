@@ -13,12 +13,14 @@ import {
   type Timer,
 } from '@settee/kit/internal'
 import type { Assignment } from '../core/balance.ts'
+import { LoadPlanner } from '../core/load-planner.ts'
 import { clusterError } from '../errors.ts'
 import { explainsJournal } from '../server/database/causes.ts'
 import type { Node } from '../server/node.ts'
 import { roundsPerLease } from '../server/peers.ts'
 import { findAcceptedLoss, nameLossFlag } from './accepted-loss.ts'
 import { Directory, type NodeReport, type ReplicaReport } from './directory.ts'
+import { LoadMeter } from './load-meter.ts'
 import { NodeCalls } from './node-calls.ts'
 import { PartitionReplica } from './replica.ts'
 
@@ -29,6 +31,8 @@ export interface HostOptions {
   /** The value of `--partition.accept-loss`. */
   readonly acceptedLosses: string
   readonly meter: Meter
+  /** With this, the number of leading nodes follows the load; see `LoadPlanner`. */
+  readonly consolidateAfterMs?: number | undefined
   /** The number of partitions, as the main journal stores it. */
   readonly readCount: () => number
   readonly readClientAddress: () => string
@@ -61,6 +65,7 @@ const probeMs = 5000
 const isolatedLeases = 3
 const maxLeaderWaitMs = 1000
 const maxProblemLength = 500
+const loadSampleMs = 1000
 
 export class PartitionHost {
   readonly directory: Directory
@@ -70,6 +75,8 @@ export class PartitionHost {
   readonly #options: HostOptions
   readonly #node: Node
   readonly #calls: NodeCalls
+  readonly #planner: LoadPlanner | undefined
+  readonly #loadMeter = new LoadMeter()
   readonly #failures = new Map<number, Failure>()
   readonly #listeners = new Set<() => void>()
   readonly #leaderWaits = new Map<number, Promise<void>>()
@@ -78,15 +85,18 @@ export class PartitionHost {
   #rounds = 0
   #isolatedRounds = 0
   #timer: Timer | undefined
+  #loadTimer: Timer
   #isUpdateScheduled = false
   #isStopping = false
 
   constructor(options: HostOptions) {
-    const { ctx } = options
+    const { ctx, consolidateAfterMs } = options
     const node = ctx.cluster as Node
     this.#options = options
     this.#node = node
     this.directory = new Directory(node)
+    if (consolidateAfterMs !== undefined) this.#planner = new LoadPlanner(consolidateAfterMs)
+    this.#loadTimer = ctx.clock.after(loadSampleMs, this.#sampleLoad)
     this.#calls = new NodeCalls(node, ctx.log, (message: Message, from) =>
       this.#onMessage(message, from),
     )
@@ -107,6 +117,7 @@ export class PartitionHost {
   async stop(): Promise<void> {
     this.#isStopping = true
     this.#timer?.cancel()
+    this.#loadTimer.cancel()
     const stops = Array.from(this.replicas.values(), (replica) => replica.stop())
     this.#announce()
     await Promise.all(stops)
@@ -221,16 +232,31 @@ export class PartitionHost {
     this.update()
   }
 
+  readonly #sampleLoad = (): void => {
+    this.#loadTimer = this.#options.ctx.clock.after(loadSampleMs, this.#sampleLoad)
+    this.#loadMeter.sample()
+    if (this.#planner !== undefined) this.update()
+  }
+
   #update(): void {
     this.#isUpdateScheduled = false
     if (this.#isStopping) return
     const count = this.#options.readCount()
     this.directory.set(this.#node.self.id, this.#buildReport())
-    if (this.#node.epoch > 0) this.plan = this.directory.computePlan(count, this.plan)
+    if (this.#node.epoch > 0) this.plan = this.#computePlan(count)
     else if (this.#isolatedRounds > isolatedLeases * roundsPerLease) this.plan = []
     else this.plan = this.directory.plan ?? this.plan
     for (let partition = 1; partition < count; partition++) this.#review(partition)
     this.#announce()
+  }
+
+  #computePlan(count: number): Assignment[] {
+    const { clock, log } = this.#options.ctx
+    const plan = this.directory.computePlan(count, this.plan, this.#planner, clock.monotonic())
+    const [before, after] = [countLeadingNodes(this.plan), countLeadingNodes(plan)]
+    if (this.#planner !== undefined && before > 0 && after !== before)
+      log.info(`the number of nodes that lead partitions changes from ${before} to ${after}`)
+    return plan
   }
 
   #review(partition: number): void {
@@ -341,6 +367,7 @@ export class PartitionHost {
       isEligible: !this.#isStopping && !isDrained() && fitness.unfitSince === undefined,
       clientAddress: readClientAddress(),
       replicas,
+      load: this.#loadMeter.load,
       plan: epoch > 0 && this.plan.length > 0 ? this.plan : undefined,
     }
   }
@@ -356,4 +383,8 @@ export class PartitionHost {
     for (const peer of this.#node.peers)
       if (peer.isReachable) this.#calls.call(peer, { report }).catch(() => {})
   }
+}
+
+function countLeadingNodes(plan: readonly Assignment[]): number {
+  return new Set(plan.map(({ leader }) => leader)).size
 }

@@ -9,7 +9,11 @@ const ca = createCertificate('database', { isAuthority: true }).cert
 export const valueSets = {
   postgres: {
     journal: { url: 'postgres://ada@db-a,db-b:5433/settee?cluster=x', password: awkwardText, ca },
-    partitions: { count: 6, journals: '3=postgres://ada:$(POD)@db-c/a 4-5=mysql://ada@db-d/a' },
+    partitions: {
+      count: 6,
+      placement: 'load',
+      journals: '3=postgres://ada:$(POD)@db-c/a 4-5=mysql://ada@db-d/a',
+    },
     admin: { password: awkwardText },
     applications: { order: { namespace: 'shop' } },
     backup: { enabled: true },

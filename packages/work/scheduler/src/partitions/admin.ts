@@ -41,7 +41,7 @@ export function createHandlers(node: PartitionNode): Handlers {
   }
 }
 
-function listPartitions({ host, layout, urlOf }: PartitionNode): Partitions {
+function listPartitions({ host, layout, urlOf, placement }: PartitionNode): Partitions {
   const { directory } = host
   const { slots } = indexOf(layout)
   const namesOf = (isGathered: boolean): string[] =>
@@ -64,7 +64,16 @@ function listPartitions({ host, layout, urlOf }: PartitionNode): Partitions {
   const drained = directory.nodes
     .filter(({ report }) => report.isDrained)
     .map(({ address }) => address)
-  return { items, drained, spread: namesOf(false), gathered: namesOf(true) }
+  const nodes = directory.nodes
+    .map(({ address, report: { load } }) => ({
+      address,
+      ...(load && {
+        cpuShare: load.cpuShare,
+        memoryShare: Math.min(load.memoryBytes / load.maxMemoryBytes, 1),
+      }),
+    }))
+    .sort((one, other) => (one.address < other.address ? -1 : 1))
+  return { items, drained, spread: namesOf(false), gathered: namesOf(true), placement, nodes }
 }
 
 async function grow(node: PartitionNode, count: number): Promise<ActionResult> {

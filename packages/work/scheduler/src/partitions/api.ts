@@ -17,6 +17,13 @@ const PartitionRow = v.object({
 })
 export type PartitionRow = ShownBy<typeof PartitionRow>
 
+const NodeRow = v.object({
+  address: v.string(),
+  /** The used parts of what is available to the node, from 0 to 1. A node of 0.3.0 reports none. */
+  cpuShare: v.optional(v.number()),
+  memoryShare: v.optional(v.number()),
+})
+
 const Partitions = v.object({
   items: v.array(PartitionRow),
   /** The addresses of the nodes that an operator has drained. */
@@ -25,6 +32,10 @@ const Partitions = v.object({
   spread: v.array(v.string()),
   /** Those that were spread, and have since got a limit, an order or a schedule. */
   gathered: v.array(v.string()),
+  /** The main leader's `--partition.placement`. It and `nodes` are missing without partitions. */
+  placement: v.optional(v.string()),
+  /** The nodes that the main leader reaches. */
+  nodes: v.optional(v.array(NodeRow)),
 })
 export type Partitions = ShownBy<typeof Partitions>
 

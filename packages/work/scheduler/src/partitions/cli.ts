@@ -6,9 +6,22 @@ import {
   renderTable,
   type ModuleCli,
 } from '@settee/boot/internal/cli'
-import { partitionApi, type PartitionRow } from './api.ts'
+import { partitionApi, type Partitions } from './api.ts'
 
-const formatShare = ({ share }: PartitionRow): string => `${Math.round(100 * share)} %`
+const formatShare = (share: number | undefined): string =>
+  share === undefined ? '' : `${Math.round(100 * share)} %`
+
+function renderNodes(items: Partitions['items'], nodes: Partitions['nodes']): string {
+  if (nodes === undefined) return ''
+  return renderTable(nodes, {
+    columns: {
+      node: (one) => one.address,
+      partitions: (one) => items.filter(({ leader }) => leader === one.address).length,
+      cpu: (one) => formatShare(one.cpuShare),
+      memory: (one) => formatShare(one.memoryShare),
+    },
+  })
+}
 
 const show = defineShowCommand({
   noun: 'partition',
@@ -19,26 +32,28 @@ const show = defineShowCommand({
     const { items } = await client.call(partitionApi.methods.list)
     return items.find(({ partition }) => String(partition) === number)
   },
-  render: (one) => renderFields({ ...one, share: formatShare(one) }),
+  render: (one) => renderFields({ ...one, share: formatShare(one.share) }),
 })
 
 export const cli: ModuleCli<typeof partitionApi.methods> = {
   summary: 'The partitions of jobs, sagas and workflows, and their leaders.',
   methods: {
     list: {
-      render: ({ items, drained, spread, gathered }) =>
+      render: ({ items, drained, spread, gathered, placement = '', nodes }) =>
         paragraphs(
           renderTable(items, {
             columns: {
               partition: (one) => one.partition,
               leader: (one) => one.leader,
               standby: (one) => one.standby,
-              share: formatShare,
+              share: (one) => formatShare(one.share),
               database: (one) => one.database,
             },
             footnote: ({ partition, problem }) => problem && `partition ${partition}: ${problem}`,
           }),
+          renderNodes(items, nodes),
           renderFields({
+            placement,
             'drained nodes': drained.join(', '),
             'spread by id': spread.join(', '),
             'back in partition 0': gathered.join(', '),

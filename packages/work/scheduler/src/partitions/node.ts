@@ -93,6 +93,10 @@ export class PartitionNode {
     return this.main.state.partition?.layout ?? emptyLayout
   }
 
+  get placement(): string {
+    return this.#options.config.placement
+  }
+
   get isDrained(): boolean {
     return drainedProcesses.has(this.ctx.identity)
   }
@@ -107,14 +111,15 @@ export class PartitionNode {
   }
 
   async start(): Promise<void> {
-    const { ctx, modules } = this.#options
+    const { ctx, config, modules } = this.#options
     await this.#listen()
     this.host = new PartitionHost({
       ctx,
       modules: [...modules, this.#createPartitionModule()],
       urlOf: this.urlOf,
       meter: this.#meter,
-      acceptedLosses: this.#options.config['accept-loss'],
+      acceptedLosses: config['accept-loss'],
+      consolidateAfterMs: config.placement === 'load' ? config['consolidate-after'] : undefined,
       readCount: () => this.layout.journalIds.length,
       readClientAddress: () => this.#findClientAddress(),
       isDrained: () => this.isDrained,

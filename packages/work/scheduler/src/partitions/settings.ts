@@ -20,6 +20,20 @@ export const settings = {
     summary:
       "Port on which applications reach this node's partitions, on --job.host; 0 takes a free port, which applications discover.",
   },
+  placement: {
+    type: 'string',
+    default: 'even',
+    schema: v.picklist(['even', 'load'], 'must be even or load'),
+    summary:
+      'Which nodes lead partitions: "even" uses all, and "load" only as many as the load needs, which saves CPU time. Set the same on all nodes.',
+  },
+  'consolidate-after': {
+    type: 'durationMs',
+    default: 300_000,
+    schema: v.pipe(v.number(), v.minValue(1000, 'must be at least 1s')),
+    summary:
+      'With --partition.placement load, how long the load must be low before one node fewer leads.',
+  },
   journals: {
     type: 'secret',
     default: '',
