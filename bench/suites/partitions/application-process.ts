@@ -42,27 +42,21 @@ const { context } = await createApp({ name: 'bench' })
   })
 const clients = { workflows: workflows(context), sagas: sagas(context), jobs: jobs(context) }
 
-async function runWorkflow(
-  definition: Workflow<number, number>,
-  input: number,
-  options: { id?: string } = {},
-): Promise<void> {
-  const { id } = await clients.workflows.start(definition, input, options)
+async function runWorkflow(definition: Workflow<number, number>, input: number): Promise<void> {
+  const { id } = await clients.workflows.start(definition, input, { id: `order-${input}` })
   assert.equal(await clients.workflows.result(definition, id), input + 3)
 }
 
 const operations: Record<Operation, (input: number) => Promise<void>> = {
   workflow: (input) => runWorkflow(workflow, input),
-  'given ids': (input) => runWorkflow(workflow, input, { id: `order-${input}` }),
-  'given ids, 1,024 in flight': (input) =>
-    runWorkflow(manyWorkflows, input, { id: `order-${input}` }),
+  'workflow, 1,024 in flight': (input) => runWorkflow(manyWorkflows, input),
   async saga(input) {
-    const { id } = await clients.sagas.start(saga, input)
+    const { id } = await clients.sagas.start(saga, input, { id: `order-${input}` })
     assert.equal((await clients.sagas.result(saga, id)).third, 3)
   },
   async job(input) {
     const running = new Promise<void>((resolve) => waitingJobs.set(input, resolve))
-    await Promise.all([clients.jobs.enqueue(empty, input), running])
+    await Promise.all([clients.jobs.enqueue(empty, input, { id: `order-${input}` }), running])
     waitingJobs.delete(input)
   },
 }
@@ -72,7 +66,7 @@ let total = 0
 async function run(operation: Operation, durationMs: number): Promise<Throughput> {
   const [startMs, totalBefore] = [performance.now(), total]
   const hasTime = (): boolean => performance.now() < startMs + durationMs
-  const laneCount = operation === 'given ids, 1,024 in flight' ? manyInFlight : inFlight
+  const laneCount = operation === 'workflow, 1,024 in flight' ? manyInFlight : inFlight
   await inLanes(laneCount, hasTime, () => operations[operation](total++))
   const count = total - totalBefore
   return { count, opsPerSecond: (count * 1000) / (performance.now() - startMs) }
