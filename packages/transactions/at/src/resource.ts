@@ -66,6 +66,11 @@ export interface AtOptions extends OutsideOptions {
    * saves round trips. Default true.
    */
   readonly lockFirst?: boolean
+  /**
+   * Whether statements that recur are prepared. Default `auto`: unless the connection leads to a
+   * pooler. Set it to true for a pooler that supports them, such as PgBouncer 1.21 and later.
+   */
+  readonly preparedStatements?: boolean | 'auto'
   /** Called when the rollback of a branch needs an operator. */
   readonly onDirty?: (report: DirtyReport) => void
   readonly clock?: Clock
@@ -87,6 +92,7 @@ export const atOptionNames: OptionNames<Omit<AtOptions, keyof ResourceHost>> = {
   rollbackLockTimeoutMs: true,
   phaseTwoTimeoutMs: true,
   lockFirst: true,
+  preparedStatements: true,
   onDirty: true,
 }
 
@@ -109,6 +115,12 @@ export function wrapOnce<Result>(host: ResourceHost, target: object, wrap: () =>
   const result = wrap()
   hostsByTarget.set(target, host)
   return result
+}
+
+/** @throws SETTEE_TX_BAD_OPTION. */
+export function preparedStatementsOf({ preparedStatements = 'auto' }: AtOptions): boolean | 'auto' {
+  if ([true, false, 'auto'].includes(preparedStatements)) return preparedStatements
+  throw badOption("preparedStatements must be true, false or 'auto'")
 }
 
 /** How long table metadata is cached, in ms. */

@@ -1,7 +1,7 @@
 /** Reads what identifies a PostgreSQL database (../database-identity.ts). */
 import type { Clock } from '@settee/kit/internal'
 import { DatabaseIdentity, type ServerHistory, type ServerReader } from '../database-identity.ts'
-import { rawText, sqlState, type Connection } from './pg-driver.ts'
+import { rawText, sqlState, type Connection, type PgSession } from './pg-driver.ts'
 
 /** The text of this number does not depend on the session's settings. */
 const inMicroseconds = (time: string): string =>
@@ -12,7 +12,8 @@ const startTimeSql = inMicroseconds('pg_postmaster_start_time')
 const factsSql = `SELECT oid, session_user, ${startTimeSql}, ${inMicroseconds('clock_timestamp')},
   pg_catalog.concat(pg_catalog.inet_server_addr(), ' ', pg_catalog.current_setting('port')),
   pg_catalog.pg_is_in_recovery(),
-  pg_catalog.has_function_privilege('pg_catalog.pg_control_system()', 'EXECUTE')
+  pg_catalog.has_function_privilege('pg_catalog.pg_control_system()', 'EXECUTE'),
+  pg_catalog.pg_backend_pid()
 FROM pg_catalog.pg_database WHERE datname = pg_catalog.current_database()`
 
 const systemIdSql = 'SELECT system_identifier FROM pg_catalog.pg_control_system()'
@@ -31,9 +32,10 @@ export function createPostgresIdentity(
 ): DatabaseIdentity<Connection> {
   let system: { readonly instance: string; readonly id: string } | undefined
   const reader: ServerReader<Connection> = {
-    async readFacts(connection) {
+    async readFacts(connection: PgSession) {
       const row = await queryRow(connection, factsSql)
-      const [oid, login = '', instance = '', now, place = '', isInRecovery, maySeeId] = row
+      const [oid, login = '', instance = '', now, place = '', isInRecovery, maySeeId, pid] = row
+      connection.preparedStatements?.setBackendPid(Number(pid))
       if (system?.instance !== instance && maySeeId === 't')
         system = { instance, id: (await queryRow(connection, systemIdSql))[0]! }
       const id = system?.instance === instance ? system.id : ''

@@ -42,13 +42,13 @@ function createInternalQueryClass(Query: PlainQueryClass): InternalQueryClass {
     override readonly name: string
     override readonly text: string
     override readonly values: unknown[]
-    readonly queryMode: 'extended' | undefined
     readonly portal = ''
     readonly #isArray: boolean
     readonly #host: InternalQueryHost
     readonly #resolve: (result: PgResult) => void
     readonly #reject: (error: unknown) => void
     #failure: { readonly error: unknown } | undefined
+    #leadingCount: number
     #isReady = false
     #fields: PgField[] = []
     #rows: unknown[] = []
@@ -64,7 +64,7 @@ function createInternalQueryClass(Query: PlainQueryClass): InternalQueryClass {
       this.name = config.name ?? ''
       this.text = config.text
       this.values = config.values ?? []
-      this.queryMode = config.queryMode
+      this.#leadingCount = config.leadingCount ?? 0
       this.#isArray = config.rowMode === 'array'
       this.#host = host
       this.#resolve = resolve
@@ -76,11 +76,13 @@ function createInternalQueryClass(Query: PlainQueryClass): InternalQueryClass {
     }
 
     override handleDataRow({ fields }: { readonly fields: readonly (string | null)[] }): void {
+      if (this.#leadingCount > 0) return
       this.#rows.push(this.#isArray ? fields : objectOf(this.#fields, fields))
     }
 
     /** With several statements, the command tag of the last statement is kept. */
     override handleCommandComplete({ text }: { readonly text: string }): void {
+      this.#leadingCount--
       this.#tag = text
     }
 

@@ -35,10 +35,8 @@ import {
   ignoreError,
   rawText,
   sqlState,
-  type LeadingStatement,
   type PgClient,
   type PgClientLike,
-  type PgQuery,
   type PgResult,
 } from './pg-driver.ts'
 import {
@@ -60,6 +58,7 @@ import {
   type InternalQueryClass,
   type InternalQueryHost,
 } from './own-query.ts'
+import { PgPipeline } from './prepared/pg-pipeline.ts'
 import { parseSequelizeInsert, runSequelizeInsert } from './sequelize-insert.ts'
 import { isCopyFromStdin } from './statements.ts'
 
@@ -153,8 +152,8 @@ export class PgConnection implements InternalQueryHost {
   /** The context of the last query, in which `drain` is emitted too. */
   #lastContext: RequestContext = noCaller.context
   #status: string | undefined
-  /** Whether the driver can pipeline two statements; undefined until first needed. */
-  #canPipeline: boolean | undefined
+  /** Undefined until the first query in a global transaction. */
+  #pipeline: PgPipeline | undefined
   /** Whether the connection has ended. */
   isLost = false
   /** Set while `pool.query` submits a query that it can retry. */
@@ -182,7 +181,7 @@ export class PgConnection implements InternalQueryHost {
     connection.prependListener('errorMessage', (error: Error) => {
       // After such an error the server closes the connection without another message.
       if (fatalStates.test(sqlState(error) ?? '')) this.isLost = true
-      this.#mode?.fail(error)
+      if (!this.#pipeline?.recoversFrom(error)) this.#mode?.fail(error)
       if (this.#heldQuery === undefined) this.#endStatement(error)
     })
     connection.prependOnceListener('end', () => {
@@ -376,7 +375,7 @@ export class PgConnection implements InternalQueryHost {
   /** @returns undefined for a query that the driver should send unchanged. */
   #handle(query: DriverQuery, caller: Caller): Promise<Handled> {
     try {
-      this.#mode ??= this.#environmentOf().openClient(this.#session)
+      this.#mode ??= this.#environmentOf().openClient(this.#openSession())
     } catch (error) {
       return Promise.reject(error)
     }
@@ -425,7 +424,7 @@ export class PgConnection implements InternalQueryHost {
   ): Promise<PgResult> {
     const query = { text, rowMode: 'array', types: rawText } as const
     const handled = await mode.handle(query, xid)
-    if (handled === undefined) return this.#session.query(query)
+    if (handled === undefined) return inDriver(() => this.#run(query))
     if ('conflict' in handled) throw handled.conflict.error
     return handled.result
   }
@@ -473,39 +472,23 @@ export class PgConnection implements InternalQueryHost {
     })
   }
 
-  readonly #session: PgClient = {
-    query: (query) => inDriver(() => this.#run(query)),
-    queryAfter: (leading, query) => inDriver(() => this.#runAfter(leading, query)),
-    parse: (text) => this.#parse(text),
-    getTransactionStatus: () => this.#status ?? null,
-    isLost: () => this.isLost,
-    release: () => {},
-    on: () => {},
-    removeListener: () => {},
-  }
-
-  /** Runs two internal statements in one round trip, and returns the result of the second. */
-  #runAfter(leading: LeadingStatement, query: PgQuery): Promise<PgResult> {
-    const config = { queryMode: 'extended', ...query } as const
-    this.#canPipeline ??= new this.#Query({
-      text: 'COMMIT',
-      queryMode: 'extended',
-    }).requiresPreparation()
-    if (!this.#canPipeline) {
-      const leadingResult = this.#run({ text: leading.text, values: [...(leading.values ?? [])] })
-      return leadingResult.then(() => this.#run(query))
-    }
-    return this.#run(config, (connection, internalQuery) => {
-      connection.stream.cork()
-      try {
-        connection.parse({ text: leading.text, name: '' })
-        connection.bind({ values: leading.values ?? [] })
-        connection.execute({})
-        return internalQuery.submit(connection)
-      } finally {
-        connection.stream.uncork()
-      }
+  #openSession(): PgClient {
+    const pipeline = new PgPipeline(this.#client, this.#Query, {
+      getTransactionStatus: () => this.#status,
+      run: (query, submit) => this.#run(query, submit),
     })
+    this.#pipeline = pipeline
+    return {
+      preparedStatements: pipeline.statements,
+      query: (query) => inDriver(() => pipeline.run(query)),
+      queryAfter: (leading, query) => inDriver(() => pipeline.run(query, leading)),
+      parse: (text) => this.#parse(text),
+      getTransactionStatus: () => this.#status ?? null,
+      isLost: () => this.isLost,
+      release: () => {},
+      on: () => {},
+      removeListener: () => {},
+    }
   }
 
   /** Runs an internal statement; settles when the server is ready for the next statement. */

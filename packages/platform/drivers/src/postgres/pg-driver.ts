@@ -34,10 +34,27 @@ export interface PgQuery {
   rowMode?: 'array' | undefined
   types?: PgTypes | undefined
   binary?: boolean | undefined
+  /**
+   * Lets the session prepare the statement if it recurs. The types of its parameters are then
+   * fixed, so any schema change that affects them must also change its text or its result type.
+   */
+  prepare?: boolean | undefined
+  /** True if nothing has run since BEGIN, so that the transaction can start again. */
+  followsBegin?: boolean | undefined
+}
+
+/** The prepared statements of a connection (prepared/statement-cache.ts). */
+export interface PreparedStatements {
+  setting: boolean | 'auto'
+  readonly isEnabled: boolean
+  setBackendPid(pid: number): void
+  invalidate(): void
 }
 
 /** Runs statements on one connection. */
 export interface PgSession {
+  /** Absent if the session never prepares statements. */
+  readonly preparedStatements?: PreparedStatements | undefined
   query(query: PgQuery): Promise<PgResult>
 }
 
@@ -46,6 +63,7 @@ export interface LeadingStatement {
   readonly text: string
   /** Only strings and buffers, which need no conversion. */
   readonly values?: readonly (string | Buffer)[]
+  readonly prepare?: boolean | undefined
 }
 
 export interface PgClient extends PgSession {
@@ -53,6 +71,11 @@ export interface PgClient extends PgSession {
   readonly socketKey?: object | undefined
   /** Runs `first` and then `query` in one round trip; absent if the driver cannot. */
   queryAfter?(first: LeadingStatement, query: PgQuery): Promise<PgResult>
+  /**
+   * Runs the queries as one transaction in one round trip, and returns the last result. It is for
+   * drivers without {@link queryAfter}, which does the same outside of a transaction.
+   */
+  queryAtomically?(queries: readonly PgQuery[]): Promise<PgResult>
   /**
    * Makes the server parse a statement without running it. Only the sessions that the adapters
    * create have this method.

@@ -3,7 +3,9 @@
  * before 8.18 two of them have no underscore.
  */
 import type { EventEmitter } from 'node:events'
+import type { Writable } from 'node:stream'
 import { isOutside, bindCallbacks, keepContext, override } from '../caller-context.ts'
+import { memoize } from '../memoize.ts'
 import type { PgField, PgQuery, PgResult, PgTypes } from './pg-driver.ts'
 
 /** The driver's object for a call of `query`. Cursors and streams have the same interface. */
@@ -35,14 +37,14 @@ export interface PlainQuery extends DriverQuery {
 
 export interface PlainQueryConfig extends PgQuery {
   readonly name?: string
-  /** Forces the extended protocol for a query without values. Releases before 8.13 ignore it. */
-  readonly queryMode?: 'extended'
+  /** The number of statements that are sent ahead of this one. Their rows are dropped. */
+  readonly leadingCount?: number
 }
 
 export type PlainQueryClass = new (config: PlainQueryConfig) => PlainQuery
 
 export interface DriverConnection extends EventEmitter {
-  readonly stream: { destroy(): void; cork(): void; uncork(): void }
+  readonly stream: Pick<Writable, 'destroy' | 'writable' | 'write'>
   /**
    * The SQL of named statements: first those that the server has parsed, then those that are sent
    * but not yet confirmed.
@@ -50,13 +52,13 @@ export interface DriverConnection extends EventEmitter {
   readonly parsedStatements: Readonly<Record<string, string | undefined>>
   readonly submittedNamedStatements?: Readonly<Record<string, string | undefined>>
   parse(statement: { readonly name: string; readonly text: string }): void
-  bind(message: { readonly values: readonly (string | Buffer)[] }): void
-  execute(message: object): void
   sync(): void
 }
 
 export interface DriverClient extends EventEmitter {
   readonly connection: DriverConnection
+  /** From the server's BackendKeyData. */
+  readonly processID?: number | null
   /**
    * The password, or a function that returns it. The driver replaces a function with its first
    * result.
@@ -86,6 +88,20 @@ export function queryClassOf(client: object): PlainQueryClass | undefined {
     typeof connection?.parsedStatements === 'object' && typeof pulse === 'function'
   return hasKnownInternals && queueOf(client as DriverClient) !== undefined ? Query : undefined
 }
+
+type ValueMapper = (value: unknown) => string | Buffer | null | undefined
+
+/** The driver's conversion of parameters, which a query passes to its connection's `bind`. */
+export const valueMapperOf: (Query: PlainQueryClass) => ValueMapper = memoize((Query) => {
+  let mapper: ValueMapper | undefined
+  const members: Record<string | symbol, unknown> = {
+    bind: (message: { readonly valueMapper: ValueMapper }) => (mapper = message.valueMapper),
+    stream: { cork() {}, uncork() {} },
+  }
+  const connection = new Proxy({}, { get: (_, key) => members[key] ?? (() => {}) })
+  new Query({ text: 'SELECT $1', values: [''] }).submit(connection as DriverConnection)
+  return mapper!
+})
 
 export function queueOf(client: DriverClient): DriverQuery[] {
   return ('_queryQueue' in client ? client._queryQueue : client.queryQueue)!

@@ -20,6 +20,10 @@ export class DeferredBeginSession implements PgClient {
     if (session.isLost !== undefined) this.isLost = () => session.isLost!()
   }
 
+  get preparedStatements(): PgClient['preparedStatements'] {
+    return this.#session.preparedStatements
+  }
+
   /** Makes the next statement the first of a transaction. */
   beginWithNext(): void {
     this.#isPending = true

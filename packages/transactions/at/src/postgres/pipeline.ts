@@ -29,6 +29,9 @@ export function queryAfter(
   // simple-protocol error as without AT mode.
   const canPipeline = (query.values ?? []).length > 0 || !query.text.includes('$')
   if (client.queryAfter !== undefined && canPipeline) return client.queryAfter(leading, query)
-  const { text, values = [] } = leading
-  return client.query({ text, values: [...values] }).then(() => client.query(query))
+  const { text, values = [], prepare } = leading
+  const followsBegin = leading === begin
+  return client
+    .query({ text, values: [...values], prepare })
+    .then(() => client.query({ ...query, followsBegin }))
 }

@@ -49,6 +49,7 @@ import {
   atOption,
   branchEnvironmentOf,
   createAtResource,
+  preparedStatementsOf,
   rollbackLockTimeoutOf,
   tableTtlOf,
   type AtOptions,
@@ -204,6 +205,7 @@ function openResource(
   const { undoLogTable = 'undo_log' } = options
   checkUndoLogTable(undoLogTable)
   const undoTable = createUndoTable(undoLogTable)
+  const prepares = preparedStatementsOf(options)
   const ttlMs = tableTtlOf(options)
   const baseEnvironment = branchEnvironmentOf(
     options,
@@ -221,6 +223,7 @@ function openResource(
     roles: new Roles(undoTable, clock, ttlMs),
     undoTable,
     openClient(session) {
+      if (session.preparedStatements) session.preparedStatements.setting = prepares
       const readStamp = () => identity.stampOf(session, session.socketKey ?? session)
       return new AtClient({ ...environment, readStamp }, session)
     },

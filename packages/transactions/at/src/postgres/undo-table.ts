@@ -144,7 +144,11 @@ export function createUndoTable(name: string): UndoTable {
     async insertAndCommit(client, { xid, branchId }, { context, bytes }) {
       if (qualifiedName === undefined) await find(client)
       const log = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-      const insert = { text: insertText, values: [String(branchId), xid, context, log] }
+      const insert = {
+        text: insertText,
+        values: [String(branchId), xid, context, log],
+        prepare: true,
+      }
       return queryAfter(client, insert, { text: 'COMMIT' })
     },
     isDuplicateUndoRow: (error) =>

@@ -30,6 +30,7 @@ import { watchPhaseTwo } from '../watch.ts'
 export interface SqliteResourceOptions extends Omit<
   AtOptions,
   | 'undoNamespace'
+  | 'preparedStatements'
   | 'lockWaitWithRowLocksMs'
   | 'maxRows'
   | 'tableTtlMs'

@@ -2,6 +2,7 @@
 import { inDriver } from '../../watch-statement.ts'
 import type { PgClient, PgPool, PgQuery, PgResult } from '../pg-driver.ts'
 import { internalTypes } from '../pg-internals.ts'
+import { JsStatements, type Send } from '../prepared/js-statements.ts'
 import type { JsField, JsQuery, JsResponse, JsResult, JsRoot, JsSql } from './driver.ts'
 import { sendInternal, type LeaseLike } from './lease.ts'
 import { exemptFromTransforms, type PlainColumns } from './transforms.ts'
@@ -11,7 +12,7 @@ export function asPool(sql: JsRoot): Omit<PgPool, 'connect'> {
   const { host, port, database } = sql.options
   return {
     options: { host: host[0], port: port[0], database },
-    query: (query) => runInternal(sql, sql, query),
+    query: (query) => inDriver(() => runInternal(sql, sql, query)),
   }
 }
 
@@ -21,12 +22,17 @@ export function asClient(
   lease: LeaseLike,
   onSend?: (query: JsQuery) => void,
 ): PgClient {
+  const send: Send = (query, setUp) => runInternal(root, lease.sql, query, onSend, setUp)
+  const { socketKey } = lease
+  const runner = new JsStatements(root, socketKey ?? {}, send)
   return {
-    query: (query) => runInternal(root, lease.sql, query, onSend),
+    preparedStatements: root.options.prepare && socketKey ? runner.statements : undefined,
+    query: (query) => inDriver(() => runner.run(query)),
+    queryAtomically: (queries) => inDriver(() => runner.runAtomically(queries)),
     async parse(text) {
       await sendInternal(lease.sql.unsafe(text).describe())
     },
-    socketKey: lease.socketKey,
+    socketKey,
     isLost: () => lease.isLost,
     release: () => {},
     on: () => {},
@@ -39,16 +45,15 @@ async function runInternal(
   sql: JsSql,
   query: PgQuery,
   onSend: (query: JsQuery) => void = () => {},
+  setUp = (jsQuery: JsQuery): PlainColumns => exemptFromTransforms(root.options, jsQuery),
 ): Promise<PgResult> {
   const values = (query.values ?? []).map((value) =>
     Array.isArray(value) ? arrayText(value as readonly (string | null)[]) : (value ?? null),
   )
   const internalQuery = sql.unsafe(query.text, values).raw()
-  const plainColumns = exemptFromTransforms(root.options, internalQuery)
+  const plainColumns = setUp(internalQuery)
   onSend(internalQuery)
-  const response = (await inDriver(() => sendInternal(internalQuery))) as
-    | JsResult
-    | readonly JsResult[]
+  const response = (await sendInternal(internalQuery)) as JsResult | readonly JsResult[]
   if ('columns' in response) return convert(query, response, plainColumns)
   // For several statements `pg` returns an array, although its type does not declare that.
   return response.map((result) => convert(query, result, plainColumns)) as unknown as PgResult

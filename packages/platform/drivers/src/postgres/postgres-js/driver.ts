@@ -64,6 +64,8 @@ export interface JsOptions {
   readonly port: readonly number[]
   readonly database: string
   readonly path?: string | false
+  readonly prepare?: boolean
+  readonly serializers: Readonly<Record<number, ((value: unknown) => unknown) | undefined>>
   onclose?: unknown
   /** A custom function that opens the socket. */
   socket?: ((options: JsOptions) => Socket | Promise<Socket>) | undefined

@@ -2,9 +2,9 @@
 import type pg from 'pg'
 
 export interface WireOptions {
-  /** Sees each text before it is sent; what it returns is sent instead. */
+  /** Sees each simple query before it is sent; what it returns is sent instead. */
   readonly onText?: (text: string) => string
-  /** Receives the texts that are sent together in one round trip. */
+  /** Receives the texts that are sent together in one round trip, without guards of prepared statements. */
   readonly onTrip?: (texts: readonly string[]) => void
   /** The response to a text is delayed until this has finished. */
   readonly after?: (text: string) => Promise<void>
@@ -12,8 +12,7 @@ export interface WireOptions {
 
 interface Connection {
   query(text: string): void
-  parse(statement: { text: string }, ...rest: unknown[]): void
-  sync(): void
+  readonly stream: { write(bytes: Buffer, ...rest: unknown[]): boolean }
   emit(name: string, ...args: unknown[]): boolean
 }
 
@@ -25,23 +24,26 @@ export function watchWire(
   const watch = (client: unknown): void => {
     const { connection } = client as { connection: Connection }
     const query = connection.query.bind(connection)
-    const parse = connection.parse.bind(connection)
     const emit = connection.emit.bind(connection)
-    const sync = connection.sync.bind(connection)
+    const write = connection.stream.write.bind(connection.stream)
     let last = ''
-    const parsed: string[] = []
+    const parsed = new Map<string, string>()
+    const bound: string[] = []
     connection.query = (text) => {
       onTrip([text])
       query(onText((last = text)))
     }
-    connection.sync = () => {
-      onTrip(parsed.splice(0))
-      sync()
-    }
-    connection.parse = (statement, ...rest) => {
-      last = statement.text
-      parsed.push(last)
-      parse({ ...statement, text: onText(last) }, ...rest)
+    connection.stream.write = (bytes, ...rest) => {
+      for (let start = 0, end = 0; start < bytes.length; start = end) {
+        end = start + 1 + bytes.readInt32BE(start + 1)
+        const type = String.fromCodePoint(bytes[start]!)
+        const [first = '', second = ''] = bytes.toString('utf8', start + 5, end).split('\0', 2)
+        if (type === 'P') parsed.set(first, second)
+        if (type === 'B') bound.push((last = parsed.get(second) ?? ''))
+        if (type === 'S')
+          onTrip(bound.splice(0).filter((text) => !text.includes('settee:prepared')))
+      }
+      return write(bytes, ...rest)
     }
     if (after === undefined) return
     connection.emit = (name, ...args) => {
