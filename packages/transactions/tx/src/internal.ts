@@ -22,6 +22,7 @@ export { Session } from './server/session.ts'
 // The client without its sockets.
 export type { AnswerTo, CallType, CoordinatorLink, RequestOf } from './client/coordinator-link.ts'
 export { HeldBranches } from './client/held-branches.ts'
+export { ReservedXids } from './client/reserved-xids.ts'
 export { ResourceManager } from './client/resource-manager.ts'
 export type { BranchPort, BranchRegistration, Resource } from './client/resource.ts'
 export { TransactionManager } from './client/transaction-manager.ts'

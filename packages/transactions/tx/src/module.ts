@@ -16,7 +16,7 @@ import { listFinished, type TransactionArchive } from './admin/archive.ts'
 import { createEraseHandler } from './admin/erase.ts'
 import { createHandlers } from './admin/handlers.ts'
 import { measureCoordinator } from './metrics.ts'
-import { createTxServer, type TxServer } from './server.ts'
+import { createTxServer, type TxServer, type TxServerOptions } from './server.ts'
 import type { CarryPolicy } from './server/carried-requests.ts'
 import { LocalConfirms } from './server/local-confirms.ts'
 import { describeOrphans, findStoppedRollbacks } from './admin/incidents.ts'
@@ -77,6 +77,12 @@ export const tx: Module = defineModule({
       summary:
         'Whether a commit may carry the messages and jobs of its transaction. Release 0.2.0 cannot read such a commit.',
     },
+    reserve: {
+      type: 'boolean',
+      default: true,
+      summary:
+        'Whether busy applications may reserve xids, and begin without waiting for the coordinator. Release 0.3.0 cannot read a reservation.',
+    },
     withdraw: {
       type: 'boolean',
       default: true,
@@ -119,15 +125,10 @@ export const tx: Module = defineModule({
       journal,
       archive,
       carryPolicy: createCarryPolicy(ctx, settings.carry),
-      allowsRecord: () => settings.withdraw && !describeEarlierNode(cluster?.peers, 4),
+      allowsRecord: (feature) => settings[feature] && !describeEarlierNode(cluster?.peers, 4),
       localConfirms,
       ...(advertise !== '' && { advertisedAddress: advertise }),
-      maxBeginsPerSecond: settings['max-begins'],
-      maxBeginsPerApplication: settings['max-begins-each'],
-      maxRemembered: settings['max-remembered'],
-      limits: { maxFinishedTransactions: settings['history'] },
-      phaseTwo: { cleanUpPeriodMs: settings['clean-up-period'] },
-      undoLogSaveDays: settings['undo-log-days'],
+      ...readLimits(settings),
       onFailed: fail,
       log,
       meter,
@@ -171,6 +172,25 @@ export const tx: Module = defineModule({
     }
   },
 })
+
+type LimitName =
+  | 'max-begins'
+  | 'max-begins-each'
+  | 'max-remembered'
+  | 'history'
+  | 'clean-up-period'
+  | 'undo-log-days'
+
+function readLimits(settings: Readonly<Record<LimitName, number>>): Partial<TxServerOptions> {
+  return {
+    maxBeginsPerSecond: settings['max-begins'],
+    maxBeginsPerApplication: settings['max-begins-each'],
+    maxRemembered: settings['max-remembered'],
+    limits: { maxFinishedTransactions: settings['history'] },
+    phaseTwo: { cleanUpPeriodMs: settings['clean-up-period'] },
+    undoLogSaveDays: settings['undo-log-days'],
+  }
+}
 
 function createCarryPolicy(ctx: AppContext, isOn: boolean): CarryPolicy {
   return {

@@ -13,6 +13,11 @@ export class TokenBucket {
     return this.#perSecond
   }
 
+  /** The tokens that were left at the last refill. */
+  get tokens(): number {
+    return this.#tokens
+  }
+
   /** Whether less than one token was left at the last refill. */
   get isEmpty(): boolean {
     return this.#tokens < 1

@@ -23,6 +23,11 @@ function findCompleteSince(state: CoordinatorState): number {
   return oldest?.endedAt ?? instantOf(state.lastId)
 }
 
+/** Pages follow the ids, and a reserved id is issued before its transaction begins. */
+function issuedAtOf({ beganAt, transactionId }: Transaction): number {
+  return Math.min(beganAt, instantOf(transactionId))
+}
+
 /** Returns one page of transactions, newest first, whether they are in memory or archived. */
 export async function searchTransactions(
   state: CoordinatorState,
@@ -34,7 +39,7 @@ export async function searchTransactions(
   const live = selectTransactions(state, query, limit + 1)
   const isFinished = [undefined, 'committed', 'rolledBack'].includes(query.state)
   // Whatever has left the history began before a full page of recent transactions.
-  const isRecent = live.length > limit && live.at(-1)!.beganAt > findCompleteSince(state)
+  const isRecent = live.length > limit && issuedAtOf(live.at(-1)!) > findCompleteSince(state)
   if (!isFinished || isRecent) {
     const next = live.length > limit ? { order: live[limit - 1]!.transactionId, id: 0 } : undefined
     return { items: live.slice(0, limit), next, unreadable: undefined, hasTimedOut: false }

@@ -5,6 +5,8 @@ import type { DirtyRows, RepairChoice, TransactionDetail, txApi } from '../api.t
 import { statusOf } from '../core/coordinator.ts'
 import { countTransactions, describeTransaction } from '../core/read-model.ts'
 import { summarize, viewTransaction } from '../core/read-model.ts'
+import { previewReserved } from '../core/reserved-begin.ts'
+import { isTimedOut } from '../core/transaction.ts'
 import { GlobalStatus, nameOf } from '../protocol/status.ts'
 import type { TxServer } from '../server.ts'
 import type { OrphanKey } from '../server/orphaned-branches.ts'
@@ -111,6 +113,9 @@ function createSearchHandlers(
     },
     async transaction({ xid }) {
       if (state.transactions.has(xid) || state.finished(xid) !== undefined) return findInMemory(xid)
+      const now = server.now()
+      const reserved = previewReserved(state, { xid, now })
+      if (reserved && !isTimedOut(reserved, now)) return viewTransaction(reserved, schedule)
       const page = await findArchived(archive, xid)
       const [archived] = page.items
       if (archived !== undefined)

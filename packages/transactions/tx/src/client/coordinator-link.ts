@@ -80,6 +80,8 @@ export interface CoordinatorLinkOptions extends DialTarget {
   readonly onOutage?: (error: SetteeError) => void
   /** Changes a request just before it is sent, when the coordinator's version is known. */
   readonly adapt?: <Request extends RequestMessage>(request: Request) => Request
+  /** Called before each call. A call that it makes is sent first. */
+  readonly beforeCall?: (request: RequestMessage, link: CoordinatorLink) => void
   /** Called when a reported outage ends. */
   readonly onRecovered?: (address: string) => void
   /** @deprecated Use `onRecovered`. */
@@ -103,6 +105,8 @@ export class CoordinatorLink {
   readonly clock: Clock
   readonly random: Random
   readonly tracer: Tracer
+  /** How many connections have been opened. */
+  connectionCount = 0
   readonly #options: CoordinatorLinkOptions
   readonly #dialer: Dialer
   readonly #waitingCalls = new Set<LinkCall>()
@@ -190,6 +194,7 @@ export class CoordinatorLink {
     message: RequestOf<Type>,
     timeoutMs: number,
   ): Promise<AnswerTo<Type>> {
+    this.#options.beforeCall?.(message, this)
     const deadlineMs = this.clock.monotonic() + timeoutMs
     const call = new LinkCall(this, message, timeoutMs, deadlineMs)
     if (this.#isClosed) call.reject(closedError())
@@ -326,6 +331,7 @@ export class CoordinatorLink {
       },
     })
     this.#peer = peer
+    this.connectionCount++
     this.#register(peer)
     return peer
   }

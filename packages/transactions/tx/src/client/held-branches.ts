@@ -44,7 +44,7 @@ export class HeldBranches {
   /** Call it in the turn in which the response has arrived. */
   static ifOffered(
     ports: HeldBranchesPorts,
-    { xid, extraData }: GlobalBeginResponse,
+    { xid, extraData }: Pick<GlobalBeginResponse, 'xid' | 'extraData'>,
   ): HeldBranches | undefined {
     const offer = readCarryOffer(extraData)
     const isOffered = offer === CarryOffer.unchecked || offer === CarryOffer.checked
@@ -55,6 +55,10 @@ export class HeldBranches {
     this.#ports = ports
     this.#xid = xid
     this.#firstTurn = offer === CarryOffer.unchecked ? ports.currentTurn() : undefined
+  }
+
+  get isEmpty(): boolean {
+    return this.#branches.length === 0
   }
 
   /**

@@ -5,9 +5,7 @@ import {
   currentContext,
   currentWork,
   durationRange,
-  isSetteeError,
   numberOption,
-  PendingWork,
   processLogger,
   runWithContext,
   silentMeter,
@@ -22,41 +20,31 @@ import {
   type OptionNames,
   type Random,
   type RequestContext,
-  type SetteeError,
-  type Span,
   type Tracer,
 } from '@settee/kit/internal'
 import { readTarget, TimerWheel, type AddressSource } from '@settee/wire/internal'
 import { badOption, txError } from '../errors.ts'
-import { MessageType, type GlobalStatus } from '../protocol/index.ts'
+import { MessageType, type GlobalStatus, type RequestMessage } from '../protocol/index.ts'
 import { asksToCarry } from '../protocol/carried.ts'
 import { asksForConstraintLocks } from '../protocol/constraint-lock.ts'
 import { searchArchive } from '../protocol/global-end.ts'
-import { asksForOffers, withdrawalOffer } from '../protocol/offers.ts'
+import { asksForOffers } from '../protocol/offers.ts'
 import { encodeProof, proofAudience } from '../protocol/proof.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
 import { parseXid } from '../protocol/xid.ts'
-import {
-  commitByXid,
-  commitOrExplain,
-  readStatus,
-  rollBackByXid,
-  type TransactionStatus,
-} from './by-xid.ts'
-import { CommitHolds } from './commit-holds.ts'
+import { commitByXid, readStatus, rollBackByXid, type TransactionStatus } from './by-xid.ts'
 import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
-import { rollbackStatusOf } from './global-outcome.ts'
-import { currentTurn, HeldBranches } from './held-branches.ts'
+import { currentTurn } from './held-branches.ts'
 import { holdLocks } from './hold-locks.ts'
 import { stepPropagation, type Propagation } from './propagation.ts'
+import { ReservedXids } from './reserved-xids.ts'
 import type { InternalResourceHost, TransactionHost } from './resource.ts'
 import { ResourceManager, type ResourceManagerOptions } from './resource-manager.ts'
-import { noteRollback, rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
-import { describeRollbackReason } from './rollback-reason.ts'
+import type { RollbackOutcome } from './rollback-outcome.ts'
 import { interceptTransaction, openClients } from './step-hook.ts'
 import type { BeforeCommit, OpenClient, TransactionInterceptor } from './step-hook.ts'
 import { TransactionManager, type TransactionManagerOptions } from './transaction-manager.ts'
-import { txMessageCatalog } from '../message-catalog.ts'
+import { TransactionRunner, type NewTransaction } from './transaction-runner.ts'
 
 /** The application's name, its connection to the coordinator, and its defaults. */
 export interface TxOptions
@@ -193,11 +181,6 @@ const runOptionNames = {
   onRollback: true,
 }
 
-type NewTransaction = TxRunOptions & {
-  readonly timeoutMs: number
-  readonly beforeCommit: BeforeCommit | undefined
-}
-
 const defaultTimeoutMs = 60_000
 /** Seata's protocol carries whole milliseconds. */
 const timeoutRange = { ...durationRange, allowsFractions: false }
@@ -233,20 +216,15 @@ export function createTx(options: TxOptions): Tx {
 export class SeataTx implements Tx {
   readonly #clock: Clock
   readonly #tracer: Tracer
-  readonly #onWarning: (error: unknown) => void
   readonly #stopFollowingToken: (() => void) | undefined
   readonly #managerLink: CoordinatorLink
   readonly #resourceLink: CoordinatorLink
   readonly #manager: TransactionManager
+  readonly #xids: ReservedXids
   readonly #resources: ResourceManager
   readonly resources: InternalResourceHost
   readonly #runningWork = new Set<Promise<unknown>>()
-  /** For each transaction begun here, the work that must succeed before it may commit. */
-  readonly #commitHolds = new Map<string | undefined, CommitHolds>()
-  /** For each transaction that runs here, the branches that its commit will carry. */
-  readonly #heldBranches = new Map<string, HeldBranches>()
-  /** The transactions that `pause` has rolled back, while their work still runs. */
-  readonly #earlyRollbacks = new Map<string, Promise<RollbackOutcome>>()
+  readonly #runner: TransactionRunner
   readonly #forSteps: OpenClient = {
     status: (xid) => readStatus(this.#manager, xid, searchArchive),
     rollback: (xid, reason) => this.rollback(xid, reason),
@@ -262,7 +240,6 @@ export class SeataTx implements Tx {
     checkName('applicationId', applicationId)
     checkName('transactionServiceGroup', transactionServiceGroup)
     this.#clock = clock
-    this.#onWarning = onWarning
     this.#tracer = options.tracer ?? silentTracer
     const identify = (otherLines = '') => ({
       version: clientVersion,
@@ -278,6 +255,8 @@ export class SeataTx implements Tx {
       tracer: this.#tracer,
       wheel,
       onWarning,
+      beforeCall: (request: RequestMessage, link: CoordinatorLink) =>
+        this.#xids.beforeCall(request, link),
     }
     this.#managerLink = new CoordinatorLink({
       ...linkOptions,
@@ -301,28 +280,38 @@ export class SeataTx implements Tx {
         this.#resources.onRequest(message, requestId, frameType, peer),
     })
     this.#manager = new TransactionManager(this.#managerLink, options)
+    this.#xids = new ReservedXids(this.#manager, this.#managerLink)
     this.#resources = new ResourceManager(this.#resourceLink, { ...options, onWarning })
-    this.resources = {
-      port: this.#resources,
-      clock,
-      random,
-      tracer: this.#tracer,
-      meter: options.meter ?? silentMeter,
-      log,
-      add: (resource) => this.#resources.add(resource),
-      holdLocks: (request) =>
-        holdLocks(this.#manager, this.#resources, request, (commit) => void this.#track(commit)),
-      connect: () => this.#resourceLink.register(),
-      holdBranch: (branch) => this.#heldBranches.get(branch.xid)?.hold(branch),
-      canWithdraw: (xid) => this.#commitHolds.get(xid)?.canWithdraw === true,
-      withdrawBranch: (xid, branch) => this.#resources.withdrawBranch(xid, branch),
-      holdCommit: (xid, work, settled) => this.#commitHolds.get(xid)?.add(work, settled),
-    }
+    const [manager, resources, link] = [this.#manager, this.#resources, this.#resourceLink]
+    const ports = { manager, resources, link, currentTurn, onWarning }
+    this.#runner = new TransactionRunner({ ...ports, xids: this.#xids })
+    this.resources = this.#createHost(options.meter ?? silentMeter, log)
     this.#managerLink.register()
     openClients.add(this.#forSteps)
     this.#stopFollowingToken = (options.access as OwnAccess | undefined)?.onNewToken?.(() => {
       for (const link of [this.#managerLink, this.#resourceLink]) link.repeatRegistration()
     })
+  }
+
+  #createHost(meter: Meter, log: Logger): InternalResourceHost {
+    const { clock, random, tracer } = this.#resourceLink
+    const { running } = this.#runner
+    return {
+      port: this.#resources,
+      clock,
+      random,
+      tracer,
+      meter,
+      log,
+      add: (resource) => this.#resources.add(resource),
+      holdLocks: (request) =>
+        holdLocks(this.#manager, this.#resources, request, (commit) => void this.#track(commit)),
+      connect: () => this.#resourceLink.register(),
+      holdBranch: (branch) => running.get(branch.xid)?.held?.hold(branch),
+      canWithdraw: (xid) => running.get(xid)?.holds.canWithdraw === true,
+      withdrawBranch: (xid, branch) => this.#resources.withdrawBranch(xid, branch),
+      holdCommit: (xid, work, settled) => running.get(xid)?.holds.add(work, settled),
+    }
   }
 
   async run<Result>(
@@ -360,7 +349,7 @@ export class SeataTx implements Tx {
 
   async commit(xid: string): Promise<void> {
     parseXid(xid)
-    if (!this.#commitHolds.has(xid)) return this.#track(commitByXid(this.#manager, xid))
+    if (!this.#runner.running.has(xid)) return this.#track(commitByXid(this.#manager, xid))
     throw txError('SETTEE_TX_PROPAGATION', `tx.run began ${xid}, and commits it when its work ends`)
   }
 
@@ -402,11 +391,7 @@ export class SeataTx implements Tx {
     await Promise.race([Promise.allSettled(this.#runningWork), limit.promise])
     timer.cancel()
     if (!this.#isPaused) return
-    for (const xid of this.#commitHolds.keys()) {
-      if (!this.#earlyRollbacks.has(xid!))
-        this.#earlyRollbacks.set(xid!, this.#rollBack(xid!, displacedError(xid!), undefined))
-    }
-    await Promise.all(this.#earlyRollbacks.values())
+    await this.#runner.displaceAll()
   }
 
   /** @internal */
@@ -462,117 +447,22 @@ export class SeataTx implements Tx {
     )
   }
 
-  async #runNew<Result>(
-    { name, timeoutMs, onRollback, beforeCommit }: NewTransaction,
-    outerContext: RequestContext,
+  #runNew<Result>(
+    options: NewTransaction,
+    context: RequestContext,
     work: () => Result | PromiseLike<Result>,
   ): Promise<Result> {
-    this.#checkOpen(`"${name}"`, outerContext)
-    const { span } = outerContext
-    const businessKey = currentBusinessKey()
-    if (businessKey !== undefined) span?.set('business.key', businessKey)
-    const begun = await this.#manager.open(joinName(name, businessKey), timeoutMs)
-    const { xid } = begun
-    span?.set('xid', xid)
-    const timesOutAtMs = this.#clock.monotonic() + timeoutMs
-    const deadlineMs = Math.min(outerContext.deadlineMs ?? Infinity, timesOutAtMs)
-    const context = { ...outerContext, xid, deadlineMs }
-    const pendingWork = new PendingWork(context)
-    const holds = new CommitHolds(begun.extraData.includes(withdrawalOffer))
-    this.#commitHolds.set(xid, holds)
-    const ports = { manager: this.#manager, resources: this.#resources, link: this.#resourceLink }
-    const held = HeldBranches.ifOffered({ ...ports, currentTurn }, begun)
-    if (held !== undefined) this.#heldBranches.set(xid, held)
-    let result: Result
     try {
-      const workResult = await runWithContext(context, work)
-      held?.close()
-      result = await pendingWork.finish(workResult, (text) => notAwaitedError(name, text))
-      holds.canWithdraw = false
-      if (holds.unfinishedWork !== undefined) await holds.settle(this.#clock, timesOutAtMs)
-      if (this.#clock.monotonic() > timesOutAtMs) throw timedOutError(xid, timeoutMs)
-      if (holds.unfinishedWork !== undefined) throw unfinishedWorkError(xid, holds.unfinishedWork)
-      if (beforeCommit !== undefined) await beforeCommit(xid, result)
-      if (this.#earlyRollbacks.has(xid)) throw displacedError(xid)
+      this.#checkOpen(`"${options.name}"`, context)
     } catch (error) {
-      held?.close()
-      const rollback = this.#earlyRollbacks.get(xid) ?? this.#rollBack(xid, error, span)
-      this.#reportRollback(error, await rollback, onRollback)
-      throw error
-    } finally {
-      this.#commitHolds.delete(xid)
-      this.#heldBranches.delete(xid)
-      this.#earlyRollbacks.delete(xid)
+      return Promise.reject(error as Error)
     }
-    try {
-      await (held?.commit((error, outcome) => this.#reportRollback(error, outcome, onRollback)) ??
-        commitOrExplain(this.#manager, xid, false))
-    } catch (error) {
-      if (isSetteeError(error, 'SETTEE_TX_ROLLED_BACK')) {
-        this.#reportRollback(error, rollbackOutcomeFromError(xid, error), onRollback)
-      }
-      throw error
-    }
-    span?.set('tx.outcome', 'committed')
-    return result
-  }
-
-  /** Never rejects, so that a failed rollback does not hide the work's error. */
-  async #rollBack(xid: string, error: unknown, span: Span | undefined): Promise<RollbackOutcome> {
-    try {
-      const status = await this.#manager.rollback(xid, describeRollbackReason(error))
-      span?.set('tx.outcome', 'rolledBack')
-      return { xid, status: rollbackStatusOf(status) }
-    } catch (rollbackFailure) {
-      this.#onWarning(rollbackFailure)
-      try {
-        Object.assign(error as object, { rollbackFailure })
-      } catch {
-        // The thrown value may be a primitive or frozen, so that it accepts no property.
-      }
-      return rollbackOutcomeFromError(xid, rollbackFailure)
-    }
-  }
-
-  #reportRollback(
-    error: unknown,
-    outcome: RollbackOutcome,
-    onRollback: TxRunOptions['onRollback'],
-  ): void {
-    noteRollback(error, outcome)
-    try {
-      onRollback?.(outcome)
-    } catch (failure) {
-      this.#onWarning(failure)
-    }
+    return this.#runner.run(options, context, work)
   }
 }
 
 function withoutXid({ xid: _xid, ...context }: RequestContext): RequestContext {
   return context
-}
-
-function notAwaitedError(name: string, text: string): SetteeError {
-  const message = `the global transaction "${name}" was rolled back: ${text}`
-  return txError('SETTEE_TX_NOT_AWAITED', message)
-}
-
-function unfinishedWorkError(xid: string, work: string): SetteeError {
-  const message = `${xid} was rolled back: ${work} has not succeeded; do not swallow its error`
-  return txError('SETTEE_TX_ROLLED_BACK', message, { details: { xid } })
-}
-
-function displacedError(xid: string): SetteeError {
-  const message = `${xid} was rolled back: another instance has taken over`
-  return txError('SETTEE_TX_ROLLED_BACK', message, { details: { xid } })
-}
-
-function timedOutError(xid: string, timeoutMs: number): SetteeError {
-  return txError(
-    'SETTEE_TX_ROLLED_BACK',
-    txMessageCatalog.format('tx.clientTimedOut', { xid, timeoutMs }),
-    { details: { xid, timeoutMs } },
-  )
 }
 
 /** Returns the timeout in ms. */

@@ -34,6 +34,23 @@ export class BeginRate {
     return null
   }
 
+  /** Whether half of both allowances would be left after `count` more begins. */
+  hasRoom(application: string, count: number, now: number): boolean {
+    return this.#refill(application, now).every((one) => one.tokens - count >= one.perSecond / 2)
+  }
+
+  /** Counts a begin that cannot be refused. */
+  count(application: string, now: number): void {
+    for (const bucket of this.#refill(application, now)) bucket.take(1)
+  }
+
+  #refill(application: string, now: number): TokenBucket[] {
+    const ownBucket = this.#byApplication.get(application) ?? this.#addBucket(application)
+    ownBucket.refill(now)
+    this.#totalBucket.refill(now)
+    return [ownBucket, this.#totalBucket]
+  }
+
   #addBucket(application: string): TokenBucket {
     if (this.#byApplication.size === maxApplications) this.#byApplication.clear()
     const bucket = new TokenBucket(this.#maxPerApplication)

@@ -3,7 +3,7 @@ import { describeIdShortage } from '@settee/kit/internal'
 import { GlobalStatus } from '../protocol/status.ts'
 import type { BeginCommand } from './commands.ts'
 import { beginRefusal, type Refusal } from './refusal.ts'
-import { answered, refused, type CommandResult } from './result.ts'
+import { answered, refused, type CommandResult, type Effect } from './result.ts'
 import type { CoordinatorState } from './state.ts'
 import type { Transaction } from './transaction.ts'
 
@@ -11,15 +11,26 @@ export function begin(state: CoordinatorState, command: BeginCommand): CommandRe
   state.lastId = Math.max(state.lastId, command.transactionId)
   const refusal = findBeginRefusal(state, command)
   if (refusal !== null) return refused(refusal)
-  const { xid, transactionId, name, timeoutMs, applicationId, transactionServiceGroup } = command
-  const transaction: Transaction = {
+  const transaction = createTransaction(command.xid, command.transactionId, command, command.now)
+  state.add(transaction)
+  return answered(GlobalStatus.Begin, [startTimeout(transaction)])
+}
+
+export function createTransaction(
+  xid: string,
+  transactionId: number,
+  terms: Pick<BeginCommand, 'name' | 'timeoutMs' | 'applicationId' | 'transactionServiceGroup'>,
+  beganAt: number,
+): Transaction {
+  const { name, timeoutMs, applicationId, transactionServiceGroup } = terms
+  return {
     xid,
     transactionId,
     name,
     applicationId,
     transactionServiceGroup,
     timeoutMs,
-    beganAt: command.now,
+    beganAt,
     status: GlobalStatus.Begin,
     isActive: true,
     ending: null,
@@ -27,13 +38,15 @@ export function begin(state: CoordinatorState, command: BeginCommand): CommandRe
     branches: [],
     openCount: 0,
     sagaCall: null,
-    timeline: [],
+    timeline: [
+      { at: beganAt, kind: 'begun', branchId: null, status: GlobalStatus.Begin, reason: '' },
+    ],
   }
-  state.add(transaction)
-  state.note(transaction, 'begun', { at: command.now, status: GlobalStatus.Begin })
+}
+
+export function startTimeout({ xid, beganAt, timeoutMs }: Transaction): Effect {
   // In Seata a transaction times out only when its age exceeds the timeout, hence the extra ms.
-  const timesOutAt = command.now + timeoutMs + 1
-  return answered(GlobalStatus.Begin, [{ kind: 'begun', xid, timesOutAt }])
+  return { kind: 'begun', xid, timesOutAt: beganAt + timeoutMs + 1 }
 }
 
 export function findBeginRefusal(state: CoordinatorState, command: BeginCommand): Refusal | null {

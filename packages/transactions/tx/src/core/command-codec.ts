@@ -20,6 +20,9 @@
  *     14 carriedCommit  xid clientId isTrusted(1) count(4),
  *                       then each: id(8) position(4) resourceId applicationData
  *     15 withdrawBranch xid id(8)
+ *     16 reserve        address firstId(8) count(4) name timeoutMs(4) application group
+ *                       callerHash returnedId(8)
+ *     17 beginReserved  xid name
  *
  * A text is length(4) and UTF-8. Never reuse a code: later releases read these records.
  */
@@ -27,7 +30,7 @@ import { unreachable } from '@settee/kit/internal'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { repairChoices } from '../protocol/repair.ts'
 import type { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
-import type { BranchOutcome, CarriedCommitCommand, Command } from './commands.ts'
+import type { BranchOutcome, CarriedCommitCommand, Command, ReserveCommand } from './commands.ts'
 import { txError } from '../errors.ts'
 
 const Code = {
@@ -46,6 +49,8 @@ const Code = {
   erase: 13,
   carriedCommit: 14,
   withdrawBranch: 15,
+  reserve: 16,
+  beginReserved: 17,
 } as const
 
 const lastBranchType = 4
@@ -60,6 +65,7 @@ export function encodeCommand(command: Command, writer: ByteWriter): void {
     return
   }
   if (command.kind === 'skipTime') return writer.i64(command.skippedMs)
+  if (command.kind === 'reserve') return encodeReserve(command, writer)
   writeText(writer, command.xid)
   switch (command.kind) {
     case 'begin':
@@ -69,6 +75,8 @@ export function encodeCommand(command: Command, writer: ByteWriter): void {
       writeText(writer, command.applicationId)
       writeText(writer, command.transactionServiceGroup)
       return
+    case 'beginReserved':
+      return writeText(writer, command.name)
     case 'registerBranch':
       writer.i64(command.branchId)
       writer.u8(command.branchType)
@@ -134,6 +142,11 @@ function decodeFields(reader: ByteReader): Command {
     return { kind: 'branchesEnded', outcomes: decodeOutcomes(reader), now }
   }
   if (code === Code.skipTime) return { kind: 'skipTime', skippedMs: readSafeInteger(reader), now }
+  if (code === Code.reserve) return decodeReserve(reader, now)
+  return decodeOnTransaction(reader, code, now)
+}
+
+function decodeOnTransaction(reader: ByteReader, code: number, now: number): Command {
   const xid = readText(reader)
   switch (code) {
     case Code.begin:
@@ -147,6 +160,8 @@ function decodeFields(reader: ByteReader): Command {
         transactionServiceGroup: readText(reader),
         now,
       }
+    case Code.beginReserved:
+      return { kind: 'beginReserved', xid, name: readText(reader), now }
     case Code.registerBranch:
       return {
         kind: 'registerBranch',
@@ -209,6 +224,32 @@ function decodeRepair(reader: ByteReader, xid: string, now: number): Command {
     note: readText(reader),
     now,
   }
+}
+
+function encodeReserve({ terms, returnedId }: ReserveCommand, writer: ByteWriter): void {
+  writeText(writer, terms.address)
+  writer.i64(terms.firstId)
+  writer.u32(terms.count)
+  writeText(writer, terms.name)
+  writer.u32(terms.timeoutMs)
+  writeText(writer, terms.applicationId)
+  writeText(writer, terms.transactionServiceGroup)
+  writeText(writer, terms.callerHash)
+  writer.i64(returnedId)
+}
+
+function decodeReserve(reader: ByteReader, now: number): Command {
+  const terms = {
+    address: readText(reader),
+    firstId: readSafeInteger(reader),
+    count: reader.u32(),
+    name: readText(reader),
+    timeoutMs: reader.u32(),
+    applicationId: readText(reader),
+    transactionServiceGroup: readText(reader),
+    callerHash: readText(reader),
+  }
+  return { kind: 'reserve', terms, returnedId: readSafeInteger(reader), now }
 }
 
 function encodeCarriedCommit(command: CarriedCommitCommand, writer: ByteWriter): void {

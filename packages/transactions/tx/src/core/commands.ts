@@ -6,6 +6,7 @@
 import type { RepairChoice } from '../api.ts'
 import type { CarriedBranch } from '../protocol/carried.ts'
 import type { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
+import type { ReservationTerms } from './reservations.ts'
 
 interface Timed {
   /** Wall time in ms at which the command was proposed. */
@@ -23,6 +24,20 @@ export interface BeginCommand extends OnTransaction {
   readonly timeoutMs: number
   readonly applicationId: string
   readonly transactionServiceGroup: string
+}
+
+/** Reserves a block of xids; see reservations.ts. */
+export interface ReserveCommand extends Timed {
+  readonly kind: 'reserve'
+  readonly terms: ReservationTerms
+  /** See `ReservationRequest`. */
+  readonly returnedId: number
+}
+
+export interface BeginReservedCommand extends OnTransaction {
+  readonly kind: 'beginReserved'
+  /** The reserved name followed by a business key, or ''. */
+  readonly name: string
 }
 
 export interface RegisterBranchCommand extends OnTransaction {
@@ -154,6 +169,8 @@ export interface EraseCommand extends Timed {
 
 export type Command =
   | BeginCommand
+  | ReserveCommand
+  | BeginReservedCommand
   | RegisterBranchCommand
   | ReportBranchCommand
   | WithdrawBranchCommand

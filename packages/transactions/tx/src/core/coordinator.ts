@@ -20,6 +20,7 @@ import type { LockConflict, Refusal } from './refusal.ts'
 import { findRepairRefusal, repairBranch } from './repair.ts'
 import { describeLockConflict, findRegistrationRefusal, registerBranch } from './registration.ts'
 import { globalReport, findReportRefusal, reportBranch } from './reports.ts'
+import { beginAndCommit, beginReserved, reserve } from './reserved-begin.ts'
 import type { CommandResult } from './result.ts'
 import { skipTime } from './skip-time.ts'
 import type { CoordinatorState } from './state.ts'
@@ -31,6 +32,10 @@ export function applyCommand(state: CoordinatorState, command: Command): Command
   switch (command.kind) {
     case 'begin':
       return begin(state, command)
+    case 'reserve':
+      return reserve(state, command)
+    case 'beginReserved':
+      return beginReserved(state, command)
     case 'registerBranch':
       return registerBranch(state, command)
     case 'reportBranch':
@@ -38,9 +43,9 @@ export function applyCommand(state: CoordinatorState, command: Command): Command
     case 'withdrawBranch':
       return withdrawBranch(state, command)
     case 'commit':
-      return commit(state, command)
+      return beginAndCommit(state, command, commit)
     case 'carriedCommit':
-      return carriedCommit(state, command)
+      return beginAndCommit(state, command, carriedCommit)
     case 'rollback':
       return rollback(state, command)
     case 'timeOut':

@@ -59,11 +59,13 @@ export function findYoungestEdge<Request>(
   state: CoordinatorState,
   cycle: WaitCycle<Request>,
 ): WaitEdge<Request> {
-  const transactionIdOf = ({ waiter }: WaitEdge<Request>): number =>
-    state.transactions.get(waiter.xid)?.transactionId ?? Infinity
-  return cycle.reduce((youngest, edge) =>
-    transactionIdOf(edge) > transactionIdOf(youngest) ? edge : youngest,
-  )
+  // A reserved id can be older than its transaction, so the id only decides between equal times.
+  const isYounger = (edge: WaitEdge<Request>, than: WaitEdge<Request>): boolean => {
+    const [one, other] = [edge, than].map(({ waiter }) => state.transactions.get(waiter.xid))
+    if (one === undefined || other === undefined) return other !== undefined
+    return (one.beganAt - other.beganAt || one.transactionId - other.transactionId) > 0
+  }
+  return cycle.reduce((youngest, edge) => (isYounger(edge, youngest) ? edge : youngest))
 }
 
 function pathTo<Request>(

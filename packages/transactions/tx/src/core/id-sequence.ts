@@ -42,6 +42,13 @@ export class IdSequence {
     return this.#lastId
   }
 
+  /** The first of `count` new consecutive ids. */
+  nextBlock(now: number, count: number): number {
+    const firstId = this.next(now)
+    this.#lastId += count - 1
+    return firstId
+  }
+
   /**
    * Whether an instant lies between the recovered ids and the new ones. An id of that instant was
    * issued from a state that has been lost, as by a restore.

@@ -22,6 +22,7 @@ import {
   type LockConflict,
   type Refusal,
 } from './refusal.ts'
+import { previewReserved } from './reserved-begin.ts'
 import { answered, refused, type CommandResult } from './result.ts'
 import type { CoordinatorState } from './state.ts'
 import {
@@ -98,7 +99,8 @@ export function findRegistrationRefusal(
   const rowsOrRefusal = checkRegistration(
     state,
     command,
-    state.transactions.get(command.xid),
+    // The begin of a reserved xid may be on its way through the journal.
+    state.transactions.get(command.xid) ?? previewReserved(state, command),
     awaited,
   )
   return 'code' in rowsOrRefusal ? rowsOrRefusal : null

@@ -4,13 +4,19 @@
  */
 import { GlobalStatus } from '../protocol/status.ts'
 import type { Refusal } from './refusal.ts'
-import type { RowLock } from './transaction.ts'
+import type { RowLock, Transaction } from './transaction.ts'
 
 export type Effect =
   /** Phase two has work to do for the transaction. */
   | { readonly kind: 'drive'; readonly xid: string }
   /** The timeout of a new transaction has started. */
   | { readonly kind: 'begun'; readonly xid: string; readonly timesOutAt: number }
+  /** A reserved xid has begun. It is the first effect of its command. */
+  | {
+      readonly kind: 'reservationUsed'
+      readonly transaction: Transaction
+      readonly callerHash: string
+    }
   /** One attempt was recorded; `willRetry` when the branch needs another. */
   | {
       readonly kind: 'attempted'

@@ -12,15 +12,20 @@
  *
  * Locks are stored with their branches, and the lock table is rebuilt from them. Version 3, of
  * release 0157875, has no `finishedCount`, and its branches have neither `marks` nor `xa`.
+ *
+ * Version 5 has the same lines. It is written while xids are reserved, or an open transaction has
+ * withdrawn a branch, because release 0.3.0 would then apply later records differently.
  */
 import { messageOf, refuseNewerVersion } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { BranchType } from '../protocol/status.ts'
 import { noBranchOptions, readBranch, type BranchOptions } from './application-data.ts'
+import type { Reservation } from './reservations.ts'
 import type { CoordinatorState } from './state.ts'
 import type { Branch, EndRecord, Transaction } from './transaction.ts'
 
-const version = 4
+const version = 5
+const usualVersion = 4
 const oldestVersion = 3
 
 interface HeadLine {
@@ -36,6 +41,7 @@ interface HeadLine {
   readonly blockSizes?: readonly number[]
   /** Absent if nothing was erased. Release 0.2.0 ignores it. */
   readonly erasures?: readonly (readonly [transactionId: string, at: number])[]
+  readonly reservations?: Reservation[]
 }
 
 type TransactionLine = Omit<Transaction, 'branches'> & { readonly branches: number }
@@ -58,8 +64,10 @@ export function encodeSnapshot(state: CoordinatorState): Uint8Array {
   const ends = [...state.ends()]
   const history = [...state.history()]
   const blocks = state.saveDisplacedEnds()
+  const reservations = state.reservations.blocks
+  const hasWithdrawals = state.transactions.values().some(({ withdrawnCount }) => withdrawnCount)
   const head: HeadLine = {
-    version,
+    version: reservations.length > 0 || hasWithdrawals ? version : usualVersion,
     lastId,
     committedTotal,
     rolledBackTotal,
@@ -68,6 +76,7 @@ export function encodeSnapshot(state: CoordinatorState): Uint8Array {
     finishedCount: history.length,
     ...(blocks.length > 0 && { blockSizes: blocks.map(({ length }) => length) }),
     ...(state.erasures.size > 0 && { erasures: [...state.erasures] }),
+    ...(reservations.length > 0 && { reservations }),
   }
   lines.write(head)
   for (const end of ends) lines.write(end)
@@ -98,6 +107,7 @@ export function restoreSnapshot(state: CoordinatorState, bytes: Uint8Array): voi
   state.lastId = head.lastId
   state.committedTotal = head.committedTotal
   state.rolledBackTotal = head.rolledBackTotal
+  state.reservations.blocks = head.reservations ?? []
   state.restoreDisplacedEnds(readBlocks(bytes, head.blockSizes))
   for (const [id, at] of head.erasures ?? []) state.erasures.set(id, at)
   for (const end of ends) state.rememberEnd(end)
@@ -128,7 +138,7 @@ function decodeSnapshot(bytes: Uint8Array): Snapshot {
     version,
     (message, options) => txError('SETTEE_TX_BAD_RECORD', message, options),
   )
-  if (head?.version !== version && head?.version !== oldestVersion) {
+  if (!head || ![version, usualVersion, oldestVersion].includes(head.version)) {
     throw badSnapshot(`has version ${head?.version}, which no release has written`)
   }
   const ends: EndRecord[] = []

@@ -8,6 +8,7 @@ import { DisplacedIds, hashName, Queue } from '@settee/kit/internal'
 import type { GlobalStatus } from '../protocol/status.ts'
 import { resolveLimits, type CoordinatorLimits, type CoordinatorOptions } from './limits.ts'
 import { LockTable } from './lock-table.ts'
+import { Reservations } from './reservations.ts'
 import { appendEntry } from './timeline.ts'
 import type { EndRecord, Transaction } from './transaction.ts'
 
@@ -18,6 +19,7 @@ export class CoordinatorState {
   /** Unfinished transactions by xid: begun, in phase two, or failed and waiting for an operator. */
   readonly transactions: Map<string, Transaction> = new Map()
   readonly locks: LockTable = new LockTable()
+  readonly reservations: Reservations = new Reservations()
   /** The highest transaction or branch id issued so far, including those of refused requests. */
   lastId = 0
   /** Counted since the journal began. */
@@ -172,6 +174,7 @@ export class CoordinatorState {
   clear(): void {
     this.transactions.clear()
     this.locks.clear()
+    this.reservations.blocks = []
     this.lastId = 0
     this.committedTotal = 0
     this.rolledBackTotal = 0

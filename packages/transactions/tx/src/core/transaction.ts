@@ -98,7 +98,8 @@ export interface Transaction {
   /** `address:transactionId`. */
   readonly xid: string
   readonly transactionId: number
-  readonly name: string
+  /** A transaction with a reserved xid may get its business key after its begin. */
+  name: string
   readonly applicationId: string
   readonly transactionServiceGroup: string
   readonly timeoutMs: number

@@ -10,6 +10,8 @@
 
 export const asksForOffers = 'settee-offers=1\n'
 export const withdrawalOffer = ';withdraw'
+/** See reservation.ts. */
+export const reservationOffer = ';reserve'
 export const withdrawalData = '{"isWithdrawn":true}'
 
 /** Returns the offer to carry branches, or ''. */

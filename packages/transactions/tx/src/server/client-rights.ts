@@ -17,13 +17,21 @@ import {
   type AccessAction,
   type Caller,
 } from '@settee/kit/internal'
+import type { CoordinatorState } from '../core/state.ts'
 import { applicationOf, splitClientId, type Branch, type Transaction } from '../core/transaction.ts'
+import { unmarkXid } from '../protocol/carried.ts'
 import { readRequiredRight } from '../protocol/denial.ts'
-import type { BranchRegisterRequest } from '../protocol/index.ts'
+import { GlobalStatus, MessageType } from '../protocol/index.ts'
+import type { BranchRegisterRequest, RequestMessage } from '../protocol/index.ts'
+import { decodeReservation } from '../protocol/reservation.ts'
 import { lockHolderName } from '../protocol/transaction-name.ts'
 
 /** The hash of the caller that began each transaction. A new leader knows only the rules. */
 const starters = new WeakMap<Transaction, string>()
+
+export function noteStarter(transaction: Transaction, callerHash: string): void {
+  starters.set(transaction, callerHash)
+}
 
 /** Each `check` method returns SETTEE_ACCESS_DENIED, or undefined if the client may proceed. */
 export class ClientRights {
@@ -113,6 +121,36 @@ export class ClientRights {
 
   #check(action: AccessAction, resource: string): SetteeError | undefined {
     return this.#access.permission(action, resource).check(this.#caller)
+  }
+}
+
+/** Checks a request before it is served. Reports of branches are checked later. */
+export function findDenial(
+  rights: ClientRights,
+  { transactions }: CoordinatorState,
+  message: RequestMessage,
+): SetteeError | undefined {
+  switch (message.type) {
+    case MessageType.GlobalBegin:
+      return rights.checkBegin(decodeReservation(message)?.name ?? message.transactionName)
+    case MessageType.BranchRegister:
+      return rights.checkRegistration(
+        message,
+        transactions.get(unmarkXid(message.xid) ?? message.xid),
+      )
+    case MessageType.GlobalCommit:
+    case MessageType.GlobalRollback: {
+      // After the decision these requests only ask for the outcome.
+      const transaction = transactions.get(unmarkXid(message.xid) ?? message.xid)
+      const isOpen = transaction?.status === GlobalStatus.Begin
+      return isOpen ? rights.checkEnd(transaction) : undefined
+    }
+    case MessageType.GlobalReport: {
+      const transaction = transactions.get(message.xid)
+      return transaction && rights.checkEnd(transaction)
+    }
+    default:
+      return undefined
   }
 }
 

@@ -33,15 +33,12 @@ import {
 } from '@settee/journal/internal'
 import type { TransactionArchive } from '../admin/archive.ts'
 import type {
-  BeginCommand,
   BranchOutcome,
   CarriedCommitCommand,
   Command,
   RegisterBranchCommand,
 } from '../core/commands.ts'
-import { findMemoryRefusal } from '../core/begin.ts'
-import { BeginRate } from '../core/begin-rate.ts'
-import { findLockConflict, pendingWork, findRefusal, statusOf } from '../core/coordinator.ts'
+import { findLockConflict, pendingWork, statusOf } from '../core/coordinator.ts'
 import { IdSequence, instantOf, type IdGap } from '../core/id-sequence.ts'
 import type { CoordinatorOptions } from '../core/limits.ts'
 import type { LockQueue, LockQueueOptions } from '../core/lock-queue.ts'
@@ -55,11 +52,12 @@ import {
 } from '../core/phase-two.ts'
 import { branchNotStored, type LockConflict } from '../core/refusal.ts'
 import { Registrar, type Registration, type RegisterRequest } from '../core/registrar.ts'
-import { refused, type CommandResult, type Effect } from '../core/result.ts'
+import type { CommandResult, Effect } from '../core/result.ts'
 import type { CoordinatorState } from '../core/state.ts'
 import { badOption } from '../errors.ts'
 import type { CarriedBranch } from '../protocol/carried.ts'
 import { BranchStatus, GlobalStatus } from '../protocol/status.ts'
+import { Begins, type BeginReply, type BeginRequest } from './begins.ts'
 import { createCoordinatorTime, LeaderTimeEstimate } from './coordinator-time.ts'
 import { chooseEndOptions } from './early-ends.ts'
 import { notExecuted } from './failures.ts'
@@ -69,11 +67,6 @@ import { postponePresumedEnds } from './xa-presumption.ts'
 import { StepMetrics } from '../metrics.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
 
-/** A begin command without the fields that the coordinator adds. */
-export type BeginRequest = Pick<
-  Extract<Command, { kind: 'begin' }>,
-  'name' | 'timeoutMs' | 'applicationId' | 'transactionServiceGroup'
->
 export interface CoordinatorShellOptions {
   readonly journal: Journal
   readonly clock: Clock
@@ -125,6 +118,7 @@ const runningWork: ProposeOptions = { reserve: true }
 export class CoordinatorShell implements Service {
   readonly name = 'tx'
   readonly operatorActions: OperatorActions
+  readonly begins: Begins
   readonly #options: CoordinatorShellOptions
   readonly #clock: Clock
   /** Returns the coordinator's time. It is replaced when this process becomes the leader. */
@@ -133,8 +127,6 @@ export class CoordinatorShell implements Service {
   readonly #replica: Replica<Command, CommandResult>
   readonly #phaseTwo: PhaseTwo
   readonly #registrar: Registrar
-  readonly #beginRate: BeginRate
-  readonly #maxRemembered: number
   readonly #settleWaiters: SettleWaiters
   /** Undefined without a meter, which saves the clock reads. */
   readonly #metrics: StepMetrics | undefined
@@ -195,8 +187,17 @@ export class CoordinatorShell implements Service {
       propose: (command, done) => this.#propose(command, done),
       pump: ports.onWait,
     })
-    this.#maxRemembered = limits.maxRemembered
-    this.#beginRate = new BeginRate(limits.maxBeginsPerSecond, limits.maxBeginsPerApplication)
+    this.begins = new Begins({
+      ...limits,
+      state: this.state,
+      now: ports.now,
+      takeIds: (now, count) => this.#ids.nextBlock(now, count),
+      propose: (command, done, how) => this.#propose(command, done, how),
+      whenDurable: (done) => this.#replica.whenDurable!(done, { linger: true }),
+      address: options.address,
+      canReserve: () => this.#allows('reserve'),
+      metrics: this.#metrics,
+    })
     this.#settleWaiters = new SettleWaiters({
       clock: options.clock,
       limitMs: limits.settleWaitMs,
@@ -256,37 +257,8 @@ export class CoordinatorShell implements Service {
   }
 
   /** @param address the address at which the client connected; part of the xid. */
-  begin(
-    request: BeginRequest,
-    reply: (result: CommandResult | undefined, error: SetteeError | undefined, xid: string) => void,
-    address: string = this.#options.address(),
-  ): void {
-    const startMs = this.#metrics?.start() ?? 0
-    const now = this.#now()
-    const transactionId = this.#ids.next(now)
-    const xid = `${address}:${transactionId}`
-    const { name, timeoutMs, applicationId, transactionServiceGroup } = request
-    const command: BeginCommand = {
-      kind: 'begin',
-      xid,
-      transactionId,
-      name,
-      timeoutMs,
-      applicationId,
-      transactionServiceGroup,
-      now,
-    }
-    // Refuse without a journal record, so that an overloading client cannot fill the journal.
-    const refusal =
-      findRefusal(this.state, command) ??
-      findMemoryRefusal(this.state, command, this.#maxRemembered) ??
-      this.#beginRate.findRefusal(xid, applicationId, now)
-    const done: Reply = (error, result) => {
-      this.#metrics?.begun(startMs, result?.refusal ?? null, error)
-      reply(result, error, xid)
-    }
-    if (refusal !== null) return done(undefined, refused(refusal))
-    this.#propose(command, done, newWork)
+  begin(request: BeginRequest, reply: BeginReply, address?: string): void {
+    this.begins.begin(request, reply, address)
   }
 
   /**
@@ -341,7 +313,11 @@ export class CoordinatorShell implements Service {
 
   /** Whether AT branches can be withdrawn now. */
   get canWithdraw(): boolean {
-    return this.#options.allowsRecord?.('withdraw') ?? this.#options.journal.confirm === undefined
+    return this.#allows('withdraw')
+  }
+
+  #allows(feature: 'withdraw' | 'reserve'): boolean {
+    return this.#options.allowsRecord?.(feature) ?? this.#options.journal.confirm === undefined
   }
 
   /** Without {@link canWithdraw}, the branch counts as failed and keeps its locks. */
@@ -427,7 +403,9 @@ export class CoordinatorShell implements Service {
     this.#now = createCoordinatorTime(this.#clock, instantOf(this.state.lastId))
     this.#isRunning = true
     this.#isLeading = true
-    if (this.#options.journal.confirm !== undefined && this.state.transactions.size > 0) {
+    this.begins.recoveredId = this.state.lastId
+    const hasTimeouts = this.state.transactions.size + this.state.reservations.blocks.length > 0
+    if (this.#options.journal.confirm !== undefined && hasTimeouts) {
       this.#now = this.#leaderTime.takeOver(instantOf(this.state.lastId), this.#skipTime)
     } else {
       this.#startedAt = this.#now()
@@ -478,6 +456,9 @@ export class CoordinatorShell implements Service {
         if (result !== undefined) {
           const hasWaited = command.kind === 'registerBranch' && command.lockWaitedMs > 0
           if (hasWaited && result.refusal === null) this.#metrics?.waited(command.lockWaitedMs)
+          const effect = result.effects[0]
+          if (effect?.kind === 'reservationUsed')
+            this.begins.onReservationUsed(effect.transaction, effect.callerHash, command.now)
           // Send the response before applying the effects, so that the client learns of the command
           // before its consequences.
           reply(undefined, result)

@@ -30,6 +30,7 @@ import {
   toWireOrdinal,
   type BranchRegisterRequest,
   type BranchReportRequest,
+  type GlobalBeginRequest,
   type GlobalLockQueryRequest,
   type GlobalReportRequest,
   type RegisterRMRequest,
@@ -48,10 +49,17 @@ import {
 } from '../protocol/global-end.ts'
 import { unmarkXid } from '../protocol/carried.ts'
 import { asksForConstraintLocks, constraintLockOffer } from '../protocol/constraint-lock.ts'
-import { asksForOffers, withdrawalData, withdrawalOffer } from '../protocol/offers.ts'
+import {
+  asksForOffers,
+  reservationOffer,
+  withdrawalData,
+  withdrawalOffer,
+} from '../protocol/offers.ts'
 import { readOrphan } from '../protocol/orphan.ts'
 import { decodeProof, decodeToken, proofAudience } from '../protocol/proof.ts'
 import { appendRefusal, explainUnknownCaller } from '../protocol/refusal.ts'
+import { beginNotice, decodeReservation } from '../protocol/reservation.ts'
+import type { BeginReply } from './begins.ts'
 import { BranchEndCall } from './branch-end-call.ts'
 import { findBranchOwner } from './branch-owner.ts'
 import {
@@ -61,10 +69,11 @@ import {
   type CarryPolicy,
 } from './carried-requests.ts'
 import type { Channel, ChannelTable } from './channel-table.ts'
-import { ClientRights } from './client-rights.ts'
+import { ClientRights, findDenial } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
 import { buildFailureResponse } from './failures.ts'
 import type { FormerIds } from './former-ids.ts'
+import { acceptNotice, beginBefore, findXidToBegin } from './reserved-requests.ts'
 import type { Reply } from './settle-waiters.ts'
 
 /**
@@ -195,7 +204,16 @@ export class Session implements Channel {
   /** Serves a request of a client that has registered. */
   handle(message: RequestMessage, respond: Respond): void {
     if (this.upstream?.forward(message, respond) === true) return
-    const denial = this.#findDenial(message)
+    const isManager = this.#identity?.type === MessageType.RegisterTM
+    const xid = findXidToBegin(this.#shell, this, message, isManager)
+    if (xid === undefined) return this.#serve(message, respond)
+    beginBefore(this.#shell, xid, message, (error) =>
+      error === undefined ? this.#serve(message, respond) : this.fail(message.type, error, respond),
+    )
+  }
+
+  #serve(message: RequestMessage, respond: Respond): void {
+    const denial = findDenial(this.rights, this.#shell.state, message)
     if (denial !== undefined) {
       return this.#afterLeadershipCheck(message, respond, () =>
         this.fail(message.type, denial, respond),
@@ -203,7 +221,7 @@ export class Session implements Channel {
     }
     switch (message.type) {
       case MessageType.GlobalBegin:
-        return this.#begin(message.timeoutMs, message.transactionName, respond)
+        return this.#begin(message, respond)
       case MessageType.BranchRegister:
         return this.#registerBranch(message, respond)
       case MessageType.BranchReport:
@@ -217,6 +235,8 @@ export class Session implements Channel {
           this.#statusReply(message, respond),
         )
       case MessageType.GlobalStatus:
+        if (message.extraData.startsWith(beginNotice))
+          return acceptNotice(this.#shell, this, message, this.#statusReply(message, respond))
         return this.#sendStatus(message, respond)
       case MessageType.GlobalReport:
         return this.#globalReport(message, respond)
@@ -235,32 +255,6 @@ export class Session implements Channel {
           `${this.clientId} sent a request of type ${message.type}, which only coordinators ` +
             'send; the connection was closed',
         )
-    }
-  }
-
-  #findDenial(message: RequestMessage): SetteeError | undefined {
-    const { transactions } = this.#shell.state
-    switch (message.type) {
-      case MessageType.GlobalBegin:
-        return this.rights.checkBegin(message.transactionName)
-      case MessageType.BranchRegister:
-        return this.rights.checkRegistration(
-          message,
-          transactions.get(unmarkXid(message.xid) ?? message.xid),
-        )
-      case MessageType.GlobalCommit:
-      case MessageType.GlobalRollback: {
-        // After the decision these requests only ask for the outcome.
-        const transaction = transactions.get(unmarkXid(message.xid) ?? message.xid)
-        const isOpen = transaction?.status === GlobalStatus.Begin
-        return isOpen ? this.rights.checkEnd(transaction) : undefined
-      }
-      case MessageType.GlobalReport: {
-        const transaction = transactions.get(message.xid)
-        return transaction && this.rights.checkEnd(transaction)
-      }
-      default:
-        return undefined
     }
   }
 
@@ -287,31 +281,37 @@ export class Session implements Channel {
     })
   }
 
-  #begin(timeoutMs: number, name: string, respond: Respond): void {
-    const applicationId = this.applicationId
-    const transactionServiceGroup = this.#group
-    this.#shell.begin(
-      { name, timeoutMs, applicationId, transactionServiceGroup },
-      (result, error, xid) => {
-        if (error !== undefined) return this.fail(MessageType.GlobalBegin, error, respond)
-        const outcome = this.#buildResult(result?.refusal ?? null)
-        const isBegun = outcome.resultCode === ResultCode.Success
-        if (isBegun) this.rights.noteBegin(this.#shell.state.transactions.get(xid))
-        respond({
-          type: MessageType.GlobalBeginResult,
-          ...outcome,
-          xid: isBegun ? xid : '',
-          extraData: isBegun ? this.#listOffers() : '',
-        })
-      },
-      this.entry,
+  #begin(message: GlobalBeginRequest, respond: Respond): void {
+    const reply: BeginReply = (result, error, xid) => {
+      if (error !== undefined) return this.fail(MessageType.GlobalBegin, error, respond)
+      const outcome = this.#buildResult(result?.refusal ?? null)
+      const isBegun = outcome.resultCode === ResultCode.Success
+      if (isBegun) this.rights.noteBegin(this.#shell.state.transactions.get(xid))
+      respond({
+        type: MessageType.GlobalBeginResult,
+        ...outcome,
+        xid: isBegun ? xid : '',
+        extraData: isBegun ? this.#listOffers() : '',
+      })
+    }
+    const { timeoutMs, transactionName: name } = message
+    const { applicationId, rights, entry } = this
+    const request = { name, timeoutMs, applicationId, transactionServiceGroup: this.#group }
+    const block = decodeReservation(message)
+    if (block === undefined) return this.#shell.begin(request, reply, entry)
+    this.#shell.begins.reserve(
+      { ...request, ...block, callerHash: rights.callerHash },
+      reply,
+      entry,
     )
   }
 
   #listOffers(): string {
-    const { extraData } = this.#identity!
-    const mayWithdraw = extraData.includes(asksForOffers) && this.#shell.canWithdraw
-    return offerCarrying(this.#shell, this, extraData) + (mayWithdraw ? withdrawalOffer : '')
+    const [shell, { extraData }] = [this.#shell, this.#identity!]
+    const carryOffer = offerCarrying(shell, this, extraData)
+    if (!extraData.includes(asksForOffers)) return carryOffer
+    const offers = shell.canWithdraw ? carryOffer + withdrawalOffer : carryOffer
+    return shell.begins.canReserve ? offers + reservationOffer : offers
   }
 
   #commit({ xid, extraData }: GlobalCommitRequest, reply: Reply): void {

@@ -1,0 +1,182 @@
+/** Runs the function of `tx.run` in a new transaction, and commits or rolls back. */
+import {
+  currentBusinessKey,
+  isSetteeError,
+  PendingWork,
+  runWithContext,
+  type RequestContext,
+  type SetteeError,
+  type Span,
+} from '@settee/kit/internal'
+import { txError } from '../errors.ts'
+import { txMessageCatalog } from '../message-catalog.ts'
+import { withdrawalOffer } from '../protocol/offers.ts'
+import { joinName } from '../protocol/transaction-name.ts'
+import { commitOrExplain } from './by-xid.ts'
+import { CommitHolds } from './commit-holds.ts'
+import { rollbackStatusOf } from './global-outcome.ts'
+import { HeldBranches, type HeldBranchesPorts } from './held-branches.ts'
+import type { ReservedXids } from './reserved-xids.ts'
+import { noteRollback, rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
+import { describeRollbackReason } from './rollback-reason.ts'
+import type { BeforeCommit } from './step-hook.ts'
+import type { Begun } from './xid-supply.ts'
+
+export interface NewTransaction {
+  readonly name: string
+  readonly timeoutMs: number
+  readonly onRollback: ((outcome: RollbackOutcome) => void) | undefined
+  readonly beforeCommit: BeforeCommit | undefined
+}
+
+export interface RunnerPorts extends HeldBranchesPorts {
+  readonly xids: ReservedXids
+  readonly onWarning: (error: unknown) => void
+}
+
+export interface RunningTransaction {
+  readonly xid: string
+  readonly holds: CommitHolds
+  /** The branches that the commit will carry. */
+  readonly held: HeldBranches | undefined
+  /** Set if it was rolled back while its function still runs. */
+  earlyRollback: Promise<RollbackOutcome> | undefined
+}
+
+export class TransactionRunner {
+  /** The transactions whose commit has not been requested, by xid. */
+  readonly running: Map<string | undefined, RunningTransaction> = new Map()
+  readonly #ports: RunnerPorts
+
+  constructor(ports: RunnerPorts) {
+    this.#ports = ports
+  }
+
+  async run<Result>(
+    options: NewTransaction,
+    outerContext: RequestContext,
+    work: () => Result | PromiseLike<Result>,
+  ): Promise<Result> {
+    const { name, timeoutMs, onRollback, beforeCommit } = options
+    const { clock } = this.#ports.link
+    const { span } = outerContext
+    const transaction = this.#add(await this.#begin(options, outerContext), span)
+    const { xid, holds, held } = transaction
+    const timesOutAtMs = clock.monotonic() + timeoutMs
+    const deadlineMs = Math.min(outerContext.deadlineMs ?? Infinity, timesOutAtMs)
+    const context = { ...outerContext, xid, deadlineMs }
+    const pendingWork = new PendingWork(context)
+    let result: Result
+    try {
+      result = await runWithContext(context, work)
+      held?.close()
+      if (!pendingWork.isEmpty) await pendingWork.finish(0, (text) => notAwaitedError(name, text))
+      holds.canWithdraw = false
+      if (holds.unfinishedWork !== undefined) await holds.settle(clock, timesOutAtMs)
+      if (clock.monotonic() > timesOutAtMs) throw timedOutError(xid, timeoutMs)
+      if (holds.unfinishedWork !== undefined) throw unfinishedWorkError(xid, holds.unfinishedWork)
+      if (beforeCommit !== undefined) await beforeCommit(xid, result)
+      if (transaction.earlyRollback !== undefined) throw displacedError(xid)
+    } catch (error) {
+      held?.close()
+      const rollback = transaction.earlyRollback ?? this.#rollBack(xid, error, span)
+      this.#reportRollback(error, await rollback, onRollback)
+      this.#ports.xids.forget(xid)
+      throw error
+    } finally {
+      this.running.delete(xid)
+    }
+    try {
+      await (held?.isEmpty === false
+        ? held.commit((error, outcome) => this.#reportRollback(error, outcome, onRollback))
+        : commitOrExplain(this.#ports.manager, xid, false))
+    } catch (error) {
+      if (isSetteeError(error, 'SETTEE_TX_ROLLED_BACK'))
+        this.#reportRollback(error, rollbackOutcomeFromError(xid, error), onRollback)
+      throw error
+    } finally {
+      this.#ports.xids.forget(xid)
+    }
+    span?.set('tx.outcome', 'committed')
+    return result
+  }
+
+  /** Rolls back the transactions whose function still runs, because another instance takes over. */
+  async displaceAll(): Promise<void> {
+    const rollBack = (one: RunningTransaction): Promise<RollbackOutcome> =>
+      (one.earlyRollback ??= this.#rollBack(one.xid, displacedError(one.xid), undefined))
+    await Promise.all(this.running.values().map(rollBack))
+  }
+
+  #begin(options: NewTransaction, context: RequestContext): Begun | Promise<Begun> {
+    const { name, timeoutMs, beforeCommit } = options
+    const businessKey = currentBusinessKey(context)
+    if (businessKey !== undefined) context.span?.set('business.key', businessKey)
+    if (beforeCommit === undefined) return this.#ports.xids.open(name, businessKey, timeoutMs)
+    // A step records its xid, and may ask for the outcome long after a reservation has expired.
+    return this.#ports.manager.open(joinName(name, businessKey), timeoutMs)
+  }
+
+  #add(begun: Begun, span: Span | undefined): RunningTransaction {
+    const { xid, extraData: offers } = begun
+    span?.set('xid', xid)
+    const holds = new CommitHolds(offers.includes(withdrawalOffer))
+    const held = HeldBranches.ifOffered(this.#ports, begun)
+    const transaction = { xid, holds, held, earlyRollback: undefined }
+    this.running.set(xid, transaction)
+    return transaction
+  }
+
+  /** Never rejects, so that a failed rollback does not hide the work's error. */
+  async #rollBack(xid: string, error: unknown, span: Span | undefined): Promise<RollbackOutcome> {
+    try {
+      const status = await this.#ports.manager.rollback(xid, describeRollbackReason(error))
+      span?.set('tx.outcome', 'rolledBack')
+      return { xid, status: rollbackStatusOf(status) }
+    } catch (rollbackFailure) {
+      this.#ports.onWarning(rollbackFailure)
+      try {
+        Object.assign(error as object, { rollbackFailure })
+      } catch {
+        // The thrown value may be a primitive or frozen, so that it accepts no property.
+      }
+      return rollbackOutcomeFromError(xid, rollbackFailure)
+    }
+  }
+
+  #reportRollback(
+    error: unknown,
+    outcome: RollbackOutcome,
+    onRollback: NewTransaction['onRollback'],
+  ): void {
+    noteRollback(error, outcome)
+    try {
+      onRollback?.(outcome)
+    } catch (failure) {
+      this.#ports.onWarning(failure)
+    }
+  }
+}
+
+function notAwaitedError(name: string, text: string): SetteeError {
+  const message = `the global transaction "${name}" was rolled back: ${text}`
+  return txError('SETTEE_TX_NOT_AWAITED', message)
+}
+
+function unfinishedWorkError(xid: string, work: string): SetteeError {
+  const message = `${xid} was rolled back: ${work} has not succeeded; do not swallow its error`
+  return txError('SETTEE_TX_ROLLED_BACK', message, { details: { xid } })
+}
+
+function displacedError(xid: string): SetteeError {
+  const message = `${xid} was rolled back: another instance has taken over`
+  return txError('SETTEE_TX_ROLLED_BACK', message, { details: { xid } })
+}
+
+function timedOutError(xid: string, timeoutMs: number): SetteeError {
+  return txError(
+    'SETTEE_TX_ROLLED_BACK',
+    txMessageCatalog.format('tx.clientTimedOut', { xid, timeoutMs }),
+    { details: { xid, timeoutMs } },
+  )
+}
