@@ -5,24 +5,30 @@
 import { runWithContext, silentMeter, silentTracer } from '@settee/kit'
 import type {
   BranchPort,
+  CoordinatorLink,
   HeldBranches,
+  ReservedXids,
   ResourceManager,
   TransactionManager,
 } from '@settee/tx/internal'
 import {
   asksForConstraintLocks,
   MessageType,
-  type GlobalBeginResponse,
+  type RequestMessage,
 } from '@settee/tx/internal/protocol'
 import type { Chance } from '@settee/sim/chance'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
 import type { HeldBranchesPorts } from '../../src/client/held-branches.ts'
 import type { InternalResourceHost } from '../../src/client/resource.ts'
+import type { Begun } from '../../src/client/xid-supply.ts'
+import { asksForOffers, withdrawalOffer } from '../../src/protocol/offers.ts'
 import { asksToCarry } from '../../src/protocol/carried.ts'
 import { createAtResource, type AtResource } from './at-resource.ts'
+import { constraintUseOf } from './constraint.ts'
 import type { CoordinatorNode } from './coordinator-node.ts'
 import type { SimulatedDatabase } from './database.ts'
 import type { RunLeg } from './local-work.ts'
+import { postLockFirst, type LockFirstPlace } from './lock-first.ts'
 import type { Operator } from './operator.ts'
 import type { Leg } from './plan.ts'
 import { createSagaResource, type SagaResource } from './saga-resource.ts'
@@ -43,18 +49,27 @@ export interface ApplicationOptions {
   /** All databases; each process serves all of them. */
   readonly databases: readonly SimulatedDatabase[]
   readonly chance: Chance
+  readonly usesOffers: boolean
   readonly isForwardOnly: (xid: string) => boolean
 }
 
 /** The state of the process between one start and its crash. */
 interface Incarnation {
   readonly manager: TransactionManager
+  readonly xids: ReservedXids
+  readonly lockFirstPlaces: readonly LockFirstPlace[]
   readonly at: readonly AtResource[]
   /** By database. */
   readonly legs: readonly Record<Exclude<Leg['mode'], 'AT'>, RunLeg>[]
   readonly saga: SagaResource
   readonly send: (xid: string) => Promise<void>
-  readonly holdBranches: (begun: GlobalBeginResponse) => HeldBranches | undefined
+  readonly holdBranches: (begun: Begun) => HeldBranches | undefined
+}
+
+interface Client extends Pick<Incarnation, 'manager' | 'xids'> {
+  readonly resources: ResourceManager
+  readonly managerLink: SimulatedLink
+  readonly resourceLink: SimulatedLink
 }
 
 export class ApplicationNode {
@@ -62,7 +77,7 @@ export class ApplicationNode {
   readonly #world: World
   readonly #options: ApplicationOptions
   /** For each transaction that runs here, the branches that have not succeeded yet. */
-  readonly #holds = new Map<string | undefined, { count: number }>()
+  readonly #holds = new Map<string | undefined, { count: number; canWithdraw: boolean }>()
   readonly #heldBranches = new Map<string, HeldBranches | undefined>()
   #incarnation: Incarnation
 
@@ -75,6 +90,9 @@ export class ApplicationNode {
 
   get manager(): TransactionManager {
     return this.#incarnation.manager
+  }
+  get xids(): ReservedXids {
+    return this.#incarnation.xids
   }
   get saga(): SagaResource {
     return this.#incarnation.saga
@@ -99,9 +117,13 @@ export class ApplicationNode {
 
   /** Phase one of one leg, in the context of its transaction. */
   runLeg(xid: string, leg: Leg, lockWaitMs: number): Promise<void> {
-    const { at, legs } = this.#incarnation
+    const { at, legs, lockFirstPlaces } = this.#incarnation
     const { database, postings, mode } = leg
     return runWithContext({ xid }, async () => {
+      const [place, posting] = [lockFirstPlaces[database]!, postings[0]!]
+      const isKeyed = mode === 'AT' && postings.length === 1 && !constraintUseOf(posting.delta)
+      const locksFirst = isKeyed && place.lockFirst.isOffered(xid)
+      if (locksFirst && (await postLockFirst(place, xid, posting))) return
       if (mode === 'AT') return (at[database] as AtResource).run(xid, postings, lockWaitMs)
       await legs[database]![mode](xid, postings[0]!.delta)
     })
@@ -112,15 +134,15 @@ export class ApplicationNode {
   }
 
   /** What `tx.run` does for `holdBranch`. */
-  holdBranches(begun: GlobalBeginResponse): HeldBranches | undefined {
+  holdBranches(begun: Begun): HeldBranches | undefined {
     const held = this.#incarnation.holdBranches(begun)
     this.#heldBranches.set(begun.xid, held)
     return held
   }
 
   /** What `tx.run` does for `holdCommit`. */
-  async withHolds(xid: string, work: () => Promise<void>): Promise<void> {
-    const holds = { count: 0 }
+  async withHolds({ xid, extraData }: Begun, work: () => Promise<void>): Promise<void> {
+    const holds = { count: 0, canWithdraw: extraData.includes(withdrawalOffer) }
     this.#holds.set(xid, holds)
     await work().finally(() => this.#holds.delete(xid))
     if (holds.count > 0) throw new Error('a branch holds the commit')
@@ -135,6 +157,12 @@ export class ApplicationNode {
       meter: silentMeter,
       add: (resource) => resources.add(this.#options.operator.sabotage(resource)),
       holdBranch: (branch) => this.#heldBranches.get(branch.xid)?.hold(branch),
+      canWithdraw: (xid) => this.#holds.get(xid)?.canWithdraw === true,
+      withdrawBranch: (xid, branch) => {
+        this.#world.trace.add(xid, `branch ${branch.branchId} withdraws`)
+        this.#world.monitor.onWithdrawing(xid, Number(branch.branchId))
+        return resources.withdrawBranch(xid, branch)
+      },
       holdCommit: (xid) => {
         const holds = this.#holds.get(xid)
         if (holds === undefined) return undefined
@@ -144,17 +172,19 @@ export class ApplicationNode {
     }
   }
 
-  #start(): Incarnation {
+  #createClient(): Client {
     const { core } = this.#world
-    const { applicationId, chance, databases, isForwardOnly } = this.#options
+    const { applicationId, chance, usesOffers } = this.#options
     const { process } = this
     const identity = {
       version: '2.6.0',
       applicationId,
       transactionServiceGroup: group,
-      extraData: asksToCarry + asksForConstraintLocks,
+      extraData: asksToCarry + asksForConstraintLocks + (usesOffers ? asksForOffers : ''),
     }
-    const place = { process, random: chance.random }
+    const beforeCall = (request: RequestMessage, link: CoordinatorLink): void =>
+      xids.beforeCall(request, link)
+    const place = { process, random: chance.random, beforeCall }
     const managerLink = new SimulatedLink({
       ...place,
       registration: () => ({ type: MessageType.RegisterTM, ...identity }),
@@ -175,14 +205,28 @@ export class ApplicationNode {
       requestTimeoutMs,
       onWarning: () => {},
     })
+    const manager = new core.TransactionManager(managerLink.asCoordinatorLink(), timeouts)
+    const xids = new core.ReservedXids(manager, managerLink.asCoordinatorLink(), {
+      // A long turn lets other processes and crashes overtake the notice.
+      afterTurn: (run) => void process.clock.after(chance.pick([0, 0, 100]), run),
+      busyCount: 1,
+    })
+    return { manager, xids, resources, managerLink, resourceLink }
+  }
+
+  #start(): Incarnation {
+    const { applicationId, chance, databases, isForwardOnly } = this.#options
+    const { process } = this
+    const { manager, xids, resources, managerLink, resourceLink } = this.#createClient()
     const port = this.#watch(resources)
-    const { trace, monitor } = this.#world
+    const { core, trace, monitor } = this.#world
     const at = databases.map((database) =>
       createAtResource({
         core,
         database,
         port,
-        ...place,
+        process,
+        random: chance.random,
         onDirty: (xid, text) => monitor.fail('no dirty rows at rollback', text, xid),
       }),
     )
@@ -203,9 +247,13 @@ export class ApplicationNode {
     resources.add(saga)
     managerLink.register()
     trace.add('', `${process.name} connects`)
-    const manager = new core.TransactionManager(managerLink.asCoordinatorLink(), timeouts)
+    const lockFirstPlaces = databases.map((database) => {
+      const lockFirst = core.createLockFirst(host, process.clock)!
+      return { lockFirst, port, process, database, chance }
+    })
     const holdBranches = this.#createHolder(manager, resources, resourceLink)
-    return { manager, at, legs, saga, holdBranches, send: this.#world.messages.addProducer(host) }
+    const send = this.#world.messages.addProducer(host)
+    return { manager, xids, lockFirstPlaces, at, legs, saga, holdBranches, send }
   }
 
   #createHolder(

@@ -90,7 +90,7 @@ function checkUndoLogs({ name, queue, undoFailsUntilMs }: SimulatedDatabase): vo
   if (queue.nowMs < undoFailsUntilMs) throw new Error(`${name} cannot read its undo logs`)
 }
 
-function undoKey(xid: string, branchId: number | bigint): string {
+export function undoKey(xid: string, branchId: number | bigint): string {
   return `undo/${xid}/${branchId}`
 }
 

@@ -73,8 +73,10 @@ export class CoordinatorNode {
   #checkedSnapshotIndex = 0
   #lastPort = 40_000
   readonly #localConfirms: LocalConfirms
-  /** Whether commits may carry branches. */
+  /** Whether commits may carry branches, branches withdraw, and clients reserve xids. */
   mayCarry = true
+  /** A restart may then take a time at which transactions have timed out. */
+  hasClockJumped = false
   restartCount = 0
   /** Registrations that were refused to end a deadlock. */
   deadlockCount = 0
@@ -131,6 +133,7 @@ export class CoordinatorNode {
       address: () => '10.0.0.1:8091',
       callBranch: (call, done) => this.#callBranch(call, done),
       onFailed: (error) => this.#onFailed(error),
+      allowsRecord: () => this.mayCarry,
       snapshotEveryBytes,
       core: this.#limits,
     })
@@ -343,14 +346,27 @@ export class CoordinatorNode {
     const request = open.get(key)
     open.delete(key)
     const { state } = this
-    if (answer.type !== MessageType.BranchRegisterResult) return
     if (request === undefined || state === undefined) return
+    this.#checkReserved(state, request.message, answer)
+    if (answer.type !== MessageType.BranchRegisterResult) return
     if (answer.resultCode === ResultCode.Failed) {
       if (answer.msg.includes('deadlock:')) this.deadlockCount++
       return
     }
     if (this.#world.queue.nowMs - request.sinceMs > longAnswerMs) this.lockWaitCount++
     this.requestWatch.onGranted(state, request, open.values())
+  }
+
+  /** Until its timeout, no response may say that a reserved xid does not exist. */
+  #checkReserved(state: CoordinatorState, request: RequestMessage, answer: ResponseMessage): void {
+    const { monitor, queue } = this.#world
+    if (!('xid' in request) || this.hasClockJumped) return
+    const { xid } = request
+    if (queue.nowMs >= (monitor.reserved.get(xid) ?? 0)) return
+    const known = state.transactions.get(xid) ?? state.endOf(xid)
+    const isPending = answer.msg.includes('SETTEE_') || this.shell!.begins.isBeginning(xid)
+    const isHonoured = known ? known.ending?.by !== 'timeout' : isPending
+    monitor.check(isHonoured, 'a reserved xid counts as begun', answer.msg, xid)
   }
 
   #callBranch(call: BranchCall, done: (outcome: BranchOutcome) => void): void {

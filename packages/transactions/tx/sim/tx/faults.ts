@@ -70,6 +70,7 @@ const strikes: Readonly<Record<FaultKind, Disturb | null>> = {
     const byMs = chance.pick([-hourMs, -5000, -300, 300, 5000, hourMs])
     world.trace.add('', `the clock of ${process.name} jumps by ${byMs} ms`)
     process.jumpWall(byMs)
+    coordinator.hasClockJumped ||= process === coordinator.process
   },
   diskFull({ queue, trace }, { coordinator }, chance) {
     const { disk } = coordinator

@@ -48,6 +48,9 @@ export class Monitor {
   readonly known: Map<string, KnownTransaction> = new Map()
   /** Transactions whose commit has met a branch that was not ready. */
   readonly vetoed: Set<string> = new Set()
+  /** The reserved xids that applications have taken, with the simulated time of their timeout. */
+  readonly reserved: Map<string, number> = new Map()
+  readonly withdrawnBranches: Set<number> = new Set()
   readonly #active = new Set<string>()
   /** Transactions with an acknowledged branch on the row. */
   readonly #rowUsers = new Map<string, Set<string>>()
@@ -82,6 +85,25 @@ export class Monitor {
 
   // ---- responses to the application -------------------------------------------------------
 
+  onReserved(xid: string, timesOutAtMs: number): void {
+    this.reserved.set(xid, timesOutAtMs)
+    this.knownOf(xid)
+    this.#active.add(xid)
+  }
+
+  /** Whether a reservation may be all that the coordinator has of the transaction. */
+  isOnlyReserved(xid: string): boolean {
+    const { decision, branchCount } = this.knownOf(xid)
+    return this.reserved.has(xid) && decision === undefined && branchCount === 0
+  }
+
+  onWithdrawing(xid: string, branchId: number): void {
+    const { branches } = this.knownOf(xid)
+    const index = branches.findIndex((branch) => branch.branchId === branchId)
+    if (index !== -1) branches.splice(index, 1)
+    this.withdrawnBranches.add(branchId)
+  }
+
   onBegun(xid: string): void {
     this.check(!this.#begun.has(xid), 'xids are unique', `${xid} was given twice`, xid)
     this.#begun.add(xid)
@@ -109,6 +131,7 @@ export class Monitor {
   onAnswer(xid: string, answer: Answer): void {
     const { decision, mayTurn } = this.knownOf(xid)
     if (mayTurn || answer === 'unknown') return
+    if (answer === 'rolledBack' && this.isOnlyReserved(xid)) return
     const wanted: Decision = answer === 'committed' ? 'commit' : 'rollback'
     this.check(
       decision === wanted,
@@ -150,8 +173,8 @@ export class Monitor {
     }
     for (const xid of this.#active) {
       if (state.transactions.has(xid)) continue
-      this.#active.delete(xid)
       this.#observeFinished(state, xid)
+      if (!this.isOnlyReserved(xid)) this.#active.delete(xid)
     }
   }
 
@@ -183,6 +206,7 @@ export class Monitor {
       return
     }
     const end = state.endOf(xid)
+    if (end === undefined && this.isOnlyReserved(xid)) return
     if (end === undefined) this.fail('nothing durable is lost', 'it has vanished', xid)
     else this.#decide(this.knownOf(xid), end.status)
   }

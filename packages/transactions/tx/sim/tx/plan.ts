@@ -58,6 +58,9 @@ export interface TransferPlan {
   readonly swallows: boolean
   /** Messages, in the order of sending. */
   readonly sends: readonly Send[]
+  readonly businessKey?: string | undefined
+  /** Its legs start together. */
+  readonly isParallel?: boolean
 }
 
 export interface SeedPlan {
@@ -66,6 +69,8 @@ export interface SeedPlan {
   readonly applicationCount: number
   readonly databaseCount: number
   readonly transfers: readonly TransferPlan[]
+  /** Whether applications reserve xids and lock first. */
+  readonly usesOffers: boolean
   /** Faults strike until then, in ms; {@link calmMs} at the latest. */
   readonly faultsUntilMs: number
   /** The limits of the coordinator's core. */
@@ -100,7 +105,26 @@ export function planSeed(seed: number): SeedPlan {
   // A short history: then only the ends of most transactions are remembered.
   const limits = chance.happens(0.3) ? { maxFinishedTransactions: 5 } : {}
   const faultsUntilMs = Math.min(spreadMs + 5000, calmMs)
-  return { seed, faults, faultsUntilMs, applicationCount, databaseCount, transfers, limits }
+  const plan = { seed, faults, faultsUntilMs, applicationCount, databaseCount, limits }
+  const offers = createChance(seed, 'offers')
+  if (!offers.happens(0.4)) return { ...plan, transfers, usesOffers: false }
+  return {
+    ...plan,
+    transfers: transfers.map((one) => adaptToOffers(one, offers)),
+    usesOffers: true,
+  }
+}
+
+function adaptToOffers(transfer: TransferPlan, chance: Chance): TransferPlan {
+  const legs = chance.happens(0.1) ? [] : transfer.legs
+  return {
+    ...transfer,
+    legs,
+    // Only transactions with the same timeout share a reservation.
+    timeoutMs: transfer.timeoutMs <= 400 ? 200 : 4000,
+    businessKey: chance.pick(['order', undefined]),
+    isParallel: legs.every(({ mode }) => mode === 'AT') && chance.happens(0.4),
+  }
 }
 
 interface Size {

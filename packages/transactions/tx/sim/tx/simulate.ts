@@ -50,6 +50,8 @@ export interface Counts {
   resolved: number
   handedOver: number
   carryFallbacks: number
+  reservedXids: number
+  withdrawals: number
 }
 
 /** Everything ends within this time after faults stop, in ms. */
@@ -118,6 +120,7 @@ class Simulation {
         databases: this.#databases,
         chance: createChance(seed, name),
         isForwardOnly,
+        usesOffers: plan.usesOffers,
       })
     })
     this.#transfers = plan.transfers.map((one) => new Transfer(world, applications, one))
@@ -181,6 +184,8 @@ class Simulation {
       resolved: this.#operator.resolvedCount,
       handedOver: this.world.messages.handedOverCount,
       carryFallbacks: this.world.messages.fallbacks.size,
+      reservedXids: this.world.monitor.reserved.size,
+      withdrawals: this.world.monitor.withdrawnBranches.size,
     }
   }
 
@@ -286,6 +291,7 @@ class Simulation {
         const { decision } = monitor.knownOf(xid)
         const text = `branch ${branchId} of ${name}`
         monitor.check(isRollbackMarker, 'undo logs are deleted', text, xid)
+        if (monitor.withdrawnBranches.has(branchId)) continue
         monitor.check(decision === 'rollback', 'a rollback marker follows a rollback', text, xid)
       }
     }
@@ -313,7 +319,7 @@ class Simulation {
     const { monitor } = this.world
     const { state } = this.#coordinator
     for (const { xid, answer } of attempts) {
-      if (xid === '') continue
+      if (xid === '' || monitor.isOnlyReserved(xid)) continue
       const known = monitor.knownOf(xid)
       const end = state?.endOf(xid)
       monitor.check(end !== undefined, 'acknowledged changes are kept', 'it was forgotten', xid)

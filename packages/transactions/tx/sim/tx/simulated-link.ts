@@ -44,6 +44,7 @@ export interface SimulatedLinkOptions {
     frameType: FrameType,
     peer: SeataPeer,
   ) => void
+  readonly beforeCall: (request: RequestMessage, link: CoordinatorLink) => void
   /** Undefined while the server is down. */
   readonly dial: (client: ClientEnd) => DialledConnection | undefined
 }
@@ -62,6 +63,7 @@ export class SimulatedLink implements ClientEnd {
   readonly clock: Clock
   readonly random: Random
   serverVersion = ''
+  connectionCount = 0
   readonly #options: SimulatedLinkOptions
   /** Sent, by request id. */
   readonly #pending = new Map<number, PendingCall>()
@@ -96,6 +98,7 @@ export class SimulatedLink implements ClientEnd {
     message: RequestOf<Type>,
     timeoutMs: number,
   ): Promise<AnswerTo<Type>> {
+    this.#options.beforeCall(message, this.asCoordinatorLink())
     return this.#call(message, timeoutMs) as Promise<AnswerTo<Type>>
   }
 
@@ -166,6 +169,7 @@ export class SimulatedLink implements ClientEnd {
         return
       }
       this.#dialled = dialled
+      this.connectionCount++
       this.#register(dialled)
     })
   }

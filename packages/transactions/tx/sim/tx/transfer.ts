@@ -69,21 +69,23 @@ export class Transfer {
 
   /** Begin, work, commit; rollback when the work fails. */
   async #attempt(attempt: Attempt): Promise<void> {
-    const { manager, process } = this.#home
-    const { monitor, trace } = this.#world
-    const { timeoutMs, sagaDeltas } = this.plan
+    const { xids, process } = this.#home
+    const { monitor, trace, queue } = this.#world
+    const { timeoutMs, sagaDeltas, businessKey } = this.plan
     const isSaga = sagaDeltas.length > 0
     const name = isSaga ? '$Saga_transfer' : 'transfer'
-    const begun = await manager.open(name, timeoutMs).catch(() => undefined)
+    const opening = xids.open(name, businessKey, timeoutMs)
+    const begun = await Promise.resolve(opening).catch(() => undefined)
     if (begun === undefined) return
     const { xid } = begun
     const held = this.#home.holdBranches(begun)
     attempt.xid = xid
+    if (begun === opening) monitor.onReserved(xid, queue.nowMs + timeoutMs)
     monitor.onBegun(xid)
     trace.add(xid, `${process.name} has begun ${xid}, timeout ${timeoutMs} ms`)
     const timesOutAtMs = process.clock.monotonic() + timeoutMs
     try {
-      await this.#home.withHolds(xid, () => this.#work(xid)).finally(() => held?.close())
+      await this.#home.withHolds(begun, () => this.#work(xid)).finally(() => held?.close())
       if (process.clock.monotonic() > timesOutAtMs) throw new Error('too late to commit')
     } catch (error) {
       trace.add(xid, `${process.name} rolls back: ${messageOf(error)}`)
@@ -147,7 +149,11 @@ export class Transfer {
       await this.#home.saga.run(xid, delta)
       if (++count >= failsBehind) throw new Error('the business logic refuses')
     }
-    for (const leg of legs) {
+    if (this.plan.isParallel) {
+      await Promise.all(legs.map((leg) => this.#runLeg(xid, leg)))
+      if (failsBehind !== Infinity) throw new Error('the business logic refuses')
+    }
+    for (const leg of this.plan.isParallel ? [] : legs) {
       await this.#sendAfter(count, xid)
       const { branches } = this.#world.monitor.knownOf(xid)
       const before = branches.length

@@ -13,6 +13,13 @@ import type { CoordinatorLink } from './coordinator-link.ts'
 import type { TransactionManager } from './transaction-manager.ts'
 import { XidSupply, type Begun } from './xid-supply.ts'
 
+export interface ReservedXidsOptions {
+  /** Default `setImmediate`. */
+  readonly afterTurn?: (run: () => void) => void
+  /** So many begins within `reservationUseMs` make a reservation worth its record. Default 8. */
+  readonly busyCount?: number
+}
+
 interface Notice {
   readonly fullName: string
   readonly hasKey: boolean
@@ -28,6 +35,7 @@ export class ReservedXids {
   readonly #manager: TransactionManager
   readonly #link: CoordinatorLink
   readonly #afterTurn: (run: () => void) => void
+  readonly #busyCount: number
   readonly #supplies = new Map<string, XidSupply>()
   /** The notices that the coordinator has not confirmed, by xid. */
   readonly #notices = new Map<string, Notice>()
@@ -37,11 +45,12 @@ export class ReservedXids {
   constructor(
     manager: TransactionManager,
     link: CoordinatorLink,
-    afterTurn: (run: () => void) => void = setImmediate,
+    { afterTurn = setImmediate, busyCount = 8 }: ReservedXidsOptions = {},
   ) {
     this.#manager = manager
     this.#link = link
     this.#afterTurn = afterTurn
+    this.#busyCount = busyCount
   }
 
   /** Like `manager.open`. Call {@link forget} when the transaction has ended. */
@@ -82,7 +91,8 @@ export class ReservedXids {
     if (!supplies.has(key)) {
       if (supplies.size === maxSupplies)
         for (const [other, supply] of supplies) if (!supply.hasXid(nowMs)) supplies.delete(other)
-      if (supplies.size < maxSupplies) supplies.set(key, new XidSupply(this.#link, name, timeoutMs))
+      if (supplies.size < maxSupplies)
+        supplies.set(key, new XidSupply(this.#link, name, timeoutMs, this.#busyCount))
     }
     supplies.get(key)?.countBegin(nowMs)
     return begun

@@ -21,14 +21,13 @@ interface Block {
   readonly connectionCount: number
 }
 
-/** So many begins within `reservationUseMs` make a reservation worth its record. */
-const busyCount = 8
 /** A block has at most this many ids for each begin since the previous request. */
 const maxGrowth = 8
 
 export class XidSupply {
   readonly #link: CoordinatorLink
   readonly #terms: { readonly name: string; readonly timeoutMs: number }
+  readonly #busyCount: number
   #block: Block | undefined
   /** The first unused id of the previous block, which the next request returns; 0 for none. */
   #returnedId = 0
@@ -36,7 +35,8 @@ export class XidSupply {
   #beginCount = 0
   #nextRequestAtMs = -Infinity
 
-  constructor(link: CoordinatorLink, name: string, timeoutMs: number) {
+  constructor(link: CoordinatorLink, name: string, timeoutMs: number, busyCount: number) {
+    this.#busyCount = busyCount
     this.#link = link
     this.#terms = { name, timeoutMs }
   }
@@ -66,10 +66,10 @@ export class XidSupply {
   }
 
   #needsBlock(nowMs: number): boolean {
-    if (!this.hasXid(nowMs)) return this.#beginCount >= busyCount
+    if (!this.hasXid(nowMs)) return this.#beginCount >= this.#busyCount
     const { nextId, endId, count, askedAtMs } = this.#block!
     const isHalfUsed = endId - nextId <= count / 2 || nowMs - askedAtMs >= reservationUseMs / 2
-    return isHalfUsed && this.#beginCount >= busyCount / 2
+    return isHalfUsed && this.#beginCount >= this.#busyCount / 2
   }
 
   #restartCount(nowMs: number): void {

@@ -42,6 +42,23 @@ const samples: readonly Command[] = [
     now,
   },
   { kind: 'commit', xid, now },
+  { kind: 'withdrawBranch', xid, branchId: id, now },
+  { kind: 'beginReserved', xid, name: 'pay [订单]', now },
+  {
+    kind: 'reserve',
+    terms: {
+      address: '[::1]:8091',
+      firstId: id,
+      count: 1024,
+      name: '购买',
+      timeoutMs: 60_000,
+      applicationId: 'shop',
+      transactionServiceGroup: 'group',
+      callerHash: 'abc',
+    },
+    returnedId: id - 1,
+    now,
+  },
   {
     kind: 'carriedCommit',
     xid,

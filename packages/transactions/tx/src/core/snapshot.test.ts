@@ -41,7 +41,7 @@ describe('a snapshot', () => {
 describe('a snapshot that cannot be read', () => {
   for (const [name, text, why] of [
     ['is no JSON', 'x', /the state of the transaction coordinator is not valid JSON/],
-    ['has another version', '{"version":5}', /version 5, and this release reads up to version 4/],
+    ['has another version', '{"version":6}', /version 6, and this release reads up to version 5/],
     ['is null', 'null', /has version undefined/],
     [
       'lacks transactions',

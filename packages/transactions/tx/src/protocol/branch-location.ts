@@ -36,8 +36,9 @@ export function addLocation(applicationData: string, location: BranchLocation): 
 
 /** Whether a client of Settee has registered this AT branch only to wait for global locks. */
 export function isPlaceholder(applicationData: string): boolean {
-  const { autoCommit, lockWaitMs } = parseObject(applicationData)
-  return autoCommit === true && lockWaitMs !== undefined
+  const { autoCommit, lockWaitMs, statement } = parseObject(applicationData)
+  // A branch that locks first holds no row locks either, but it has a statement.
+  return autoCommit === true && lockWaitMs !== undefined && statement === undefined
 }
 
 /** Coordinators that offer constraint locks also share locks between an id and its former ids. */

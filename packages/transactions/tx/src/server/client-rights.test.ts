@@ -100,6 +100,17 @@ test('ending a transaction needs the right to begin it, which its starter keeps'
   await assert.rejects(order.begin(), denied)
 })
 
+test('reserving xids needs the right to begin, which their owner keeps', async (t) => {
+  const { connect, site } = await start(t)
+  const [order, other] = [await connect('order'), await connect('other')]
+  await assert.rejects(other.reserve(1), denied)
+  const [first, second, third] = await order.reserve(3)
+  await assert.rejects(other.commit(first!), denied)
+  site.setRules({ transactions: { '*': { begin: [] } } })
+  for (const xid of [first!, second!]) assert.equal(await order.commit(xid), 'Committed')
+  assert.equal(await order.rollback(third!), 'Rollbacked')
+})
+
 test('a write may wait for a global lock without the right to begin, but not for other services', async (t) => {
   const { connect } = await start(t, { transactions: { '*': { begin: [] } } })
   const [stock, other] = [await connect('stock', serving), await connect('other', serving)]

@@ -7,6 +7,7 @@ import { journalMutants } from './journal-mutants.ts'
 import { lockMutants } from './lock-mutants.ts'
 import { modeMutants } from './mode-mutants.ts'
 import type { Mutant } from './mutant.ts'
+import { offerMutants } from './offer-mutants.ts'
 import { phaseTwoMutants } from './phase-two-mutants.ts'
 
 /**
@@ -29,4 +30,5 @@ export const mutants: readonly (Mutant & PlantedBug)[] = [
   ...clientMutants,
   ...modeMutants,
   ...carryMutants,
+  ...offerMutants,
 ].map((mutant) => ({ ...mutant, folders: mutableFolders }))

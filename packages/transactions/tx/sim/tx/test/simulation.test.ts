@@ -45,6 +45,8 @@ it(`global transactions end all or nothing under each fault, from ${seedCount} s
     resolved: 20,
     handedOver: 100,
     carryFallbacks: 5,
+    reservedXids: 300,
+    withdrawals: 100,
   }
   for (const [name, count] of Object.entries(least)) {
     const met = totals.get(name) ?? 0

@@ -20,6 +20,8 @@ import {
   type RequestMessage,
   type ResponseMessage,
 } from '../../../src/protocol/index.ts'
+import { withdrawalData } from '../../../src/protocol/offers.ts'
+import { encodeReservation } from '../../../src/protocol/reservation.ts'
 import { createTxServer, type TxServer, type TxServerOptions } from '../../../src/server.ts'
 
 export type CleanUps = (() => unknown)[]
@@ -176,6 +178,27 @@ export class TestClient {
     const { resultCode, msg, xid } = await this.askBegin(timeoutMs)
     if (resultCode !== ResultCode.Success) throw new Error(msg)
     return xid
+  }
+
+  /** Reserves xids for the name "purchase". */
+  async reserve(count: number, timeoutMs = 60_000): Promise<string[]> {
+    const request = encodeReservation({ name: 'purchase', timeoutMs, count, returnedId: 0 })
+    const { resultCode, msg, xid } = (await this.ask(request)) as GlobalBeginResponse
+    if (resultCode !== ResultCode.Success) throw new Error(msg)
+    return Array.from({ length: count }, (_, i) => xid.replace(/\d+$/, (id) => `${Number(id) + i}`))
+  }
+
+  async withdraw(xid: string, branchId: number): Promise<void> {
+    const { resultCode, msg } = await this.ask({
+      type: MessageType.BranchReport,
+      xid,
+      branchId,
+      branchStatus: BranchStatus.PhaseOne_Failed,
+      resourceId: stockResource,
+      applicationData: withdrawalData,
+      branchType: BranchType.AT,
+    })
+    if (resultCode !== ResultCode.Success) throw new Error(msg)
   }
 
   askBranch(

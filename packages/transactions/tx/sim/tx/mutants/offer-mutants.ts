@@ -1,0 +1,132 @@
+/** Bugs of reserved xids, and of branches that lock first. */
+import { brokenLocks, client, core, mixedOutcome, model, server, type Mutant } from './mutant.ts'
+
+const notHonoured = ['a reserved xid counts as begun']
+
+export const offerMutants: readonly Mutant[] = [
+  {
+    name: 'reserved-xid-begins-twice',
+    description: 'a reserved id is not marked as used',
+    patches: [
+      {
+        path: `${core}/reserved-begin.ts`,
+        from: 'state.reservations.markUsed(block, transaction.transactionId)',
+        to: '',
+      },
+    ],
+    caughtBy: [
+      'a decision is final',
+      'no late branch',
+      'locks belong to branches',
+      'a commit frees its rows',
+      'no lock outlives its transaction',
+      ...mixedOutcome,
+    ],
+  },
+  {
+    name: 'snapshot-drops-reservations',
+    description: 'a snapshot lacks the reserved xids',
+    patches: [{ path: `${core}/snapshot.ts`, from: 'head.reservations ?? []', to: '[]' }],
+    caughtBy: ['a snapshot holds the state', 'a snapshot holds only durable records'],
+  },
+  {
+    name: 'registration-needs-notice',
+    description: 'a registration does not begin a reserved xid',
+    patches: [
+      {
+        path: `${server}/reserved-requests.ts`,
+        from: '    case MessageType.BranchRegister:\n',
+        to: '',
+      },
+    ],
+    caughtBy: notHonoured,
+  },
+  {
+    name: 'restart-ends-reservations',
+    description: 'a coordinator honours only its own reservations',
+    patches: [{ path: `${server}/begins.ts`, from: ' && hasExpired(block, now())', to: '' }],
+    caughtBy: notHonoured,
+  },
+  {
+    name: 'block-is-used-too-long',
+    description: 'a client takes xids after their period',
+    patches: [
+      {
+        path: `${client}/xid-supply.ts`,
+        from: ' && nowMs - block.askedAtMs < reservationUseMs',
+        to: '',
+      },
+    ],
+    caughtBy: notHonoured,
+  },
+  {
+    name: 'taken-xid-is-returned',
+    description: 'a client returns an xid that it has taken',
+    patches: [
+      { path: `${client}/xid-supply.ts`, from: '? old.nextId : 0', to: '? old.nextId - 1 : 0' },
+    ],
+    caughtBy: notHonoured,
+  },
+  {
+    name: 'reserved-xid-skips-lock-checks',
+    description: 'the first branch of a reserved xid ignores awaited locks',
+    patches: [
+      { path: `${core}/registration.ts`, from: ' ?? previewReserved(state, command)', to: '' },
+    ],
+    caughtBy: [...brokenLocks, 'first come, first served'],
+  },
+  {
+    name: 'withdrawal-frees-shared-lock',
+    description: 'a withdrawal frees a row that a later branch has written',
+    patches: [{ path: `${core}/withdrawal.ts`, from: 'other.order > order &&', to: 'false &&' }],
+    caughtBy: brokenLocks,
+  },
+  {
+    name: 'withdrawal-wakes-nobody',
+    description: 'a withdrawal does not wake the waiters of its rows',
+    patches: [
+      {
+        path: `${core}/withdrawal.ts`,
+        from: "return [{ kind: 'locksReleased', locks }]",
+        to: 'return []',
+      },
+    ],
+    caughtBy: ['no request waits for a free row', 'first come, first served'],
+  },
+  {
+    name: 'withdrawn-branch-is-committed',
+    description: 'the commit of a withdrawn branch deletes its rollback marker',
+    patches: [
+      {
+        path: `${core}/withdrawal.ts`,
+        from: 'remove(state, transaction, branch) : []',
+        to: '[] : []',
+      },
+    ],
+    caughtBy: [...mixedOutcome, ...brokenLocks],
+  },
+  {
+    name: 'lock-first-ignores-later-branch',
+    description: 'a branch writes after a later branch of its transaction',
+    patches: [
+      {
+        path: `${model}/lock-first.ts`,
+        from: 'if (hasLaterBranch(database, branch)) return undefined',
+        to: '',
+      },
+    ],
+    caughtBy: [...mixedOutcome, ...brokenLocks],
+  },
+  {
+    name: 'lock-first-without-marker',
+    description: 'a branch withdraws although its statement may still arrive',
+    patches: [
+      {
+        path: `${model}/lock-first.ts`,
+        from: 'writeMarker(place, markerOf(branchId))',
+        to: 'Promise.resolve()',
+      },
+    ],
+    caughtBy: [...mixedOutcome, ...brokenLocks],
+  },
+]

@@ -1,0 +1,141 @@
+/** Reserved xids, with the real client and coordinator. */
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { createMemoryJournal } from '@settee/journal/internal'
+import { withBusinessKey } from '@settee/kit/internal'
+import { until } from '@settee/test-support/until'
+import {
+  cleanUpAll,
+  startCoordinator,
+  stockResource,
+  type CleanUps,
+} from '../../test/support/server/clients.ts'
+import { createTx } from '../client/tx.ts'
+import { BranchType, MessageType } from '../protocol/index.ts'
+import { beginNotice, reservationUseMs } from '../protocol/reservation.ts'
+import type { TxServerOptions } from '../server.ts'
+
+async function start(t: TestContext, options: Partial<TxServerOptions> = {}) {
+  const cleanUps: CleanUps = []
+  t.after(() => cleanUpAll(cleanUps))
+  const coordinator = await startCoordinator(cleanUps, options)
+  const client = await coordinator.connect()
+  const stock = await coordinator.connect({ applicationId: 'stock', resourceIds: stockResource })
+  return { ...coordinator, cleanUps, client, stock, state: coordinator.server.state }
+}
+
+async function startBusy(t: TestContext, options: Partial<TxServerOptions> = {}) {
+  const fixture = await start(t, options)
+  const { server, clock, state } = fixture
+  const tx = createTx({ applicationId: 'shop', address: server.address, clock })
+  fixture.cleanUps.push(() => tx.close())
+  const pay = <Result>(work: (xid: string) => Result | Promise<Result>) =>
+    tx.run({ name: 'pay' }, () => work(tx.currentXid()!))
+  const runsAhead = () => pay((xid) => !state.transactions.has(xid))
+  for (let i = 0; i < 8; i++) assert.equal(await runsAhead(), false)
+  return { ...fixture, tx, pay, runsAhead }
+}
+
+test('an empty transaction of a busy client is one record, until the client pauses', async (t) => {
+  const { server, runsAhead, pass } = await startBusy(t)
+  const { version } = server
+  assert.equal(await runsAhead(), true)
+  await pass(reservationUseMs)
+  assert.equal(server.version, version + 1)
+  assert.equal(await runsAhead(), false)
+})
+
+test('blocks are refilled in time, and their unused ids are returned', async (t) => {
+  const { state, runsAhead, clock } = await startBusy(t)
+  for (let i = 0; i < 100; i++) {
+    clock.advance(150)
+    assert.equal(await runsAhead(), true)
+    assert.ok(state.reservations.blocks.length <= 2)
+  }
+})
+
+test('the business key arrives with a commit, a rollback, a registration, or by itself', async (t) => {
+  const { state, tx, pay } = await startBusy(t)
+  tx.resources.connect!()
+  const branch = { branchType: BranchType.AT, resourceId: stockResource, lockKeys: 'item:1' }
+  const works: ((xid: string) => unknown)[] = [
+    () => {},
+    () => Promise.reject(new Error('refused')),
+    (xid) =>
+      tx.resources.port.registerBranch({ ...branch, xid, lockWaitMs: 0, holdsRowLocks: true }),
+    (xid) => until(() => state.transactions.has(xid)),
+  ]
+  for (const work of works) {
+    let xid = ''
+    await withBusinessKey('order-1', () => pay((own) => work((xid = own)))).catch((error: Error) =>
+      assert.equal(error.message, 'refused'),
+    )
+    assert.equal((state.transactions.get(xid) ?? state.finished(xid))!.name, 'pay [order-1]')
+  }
+})
+
+test('a request of another process begins the transaction, once, and cannot name it', async (t) => {
+  const { client, stock, state, connect } = await start(t)
+  const other = await connect({ applicationId: 'other' })
+  const [joined, asked, ended] = await client.reserve(3)
+  await stock.branch(joined!, 'item:1')
+  for (const [key, sender] of [other, client, client].entries())
+    await sender.ask({
+      type: MessageType.GlobalStatus,
+      xid: joined!,
+      extraData: `${beginNotice}purchase [${key}]`,
+    })
+  const { name, applicationId } = state.transactions.get(joined!)!
+  assert.deepEqual([name, applicationId], ['purchase [1]', 'shop'])
+  assert.equal(await other.rollback(ended!), 'Rollbacked')
+  await assert.rejects(stock.branch(ended!, 'item:2'))
+  assert.equal(await client.commit(ended!), 'Finished')
+  for (const similar of [`x${asked}`, asked!.replace(/\d+$/, '0$&'), `${asked}.0`])
+    assert.equal(await other.statusOf(similar), 'Finished')
+  assert.equal(await stock.statusOf(asked!), 'Finished', 'its undo log would be an orphan')
+  assert.equal(await other.statusOf(asked!), 'Begin')
+  assert.deepEqual(state.reservations.blocks, [])
+})
+
+test('an xid that nobody has named within its timeout is rolled back', async (t) => {
+  const { client, stock, pass } = await start(t)
+  const [inTime, ...late] = await client.reserve(4, 1000)
+  await pass(reservationUseMs + 1000)
+  assert.equal(await client.commit(inTime!), 'Committed')
+  await pass(1)
+  assert.equal(await client.commit(late[0]!), 'TimeoutRollbacked')
+  await assert.rejects(stock.branch(late[1]!, 'item:1'))
+  for (const xid of late) assert.equal(await client.statusOf(xid), 'TimeoutRollbacked')
+})
+
+for (const options of [
+  { maxBeginsPerSecond: 20 },
+  { maxBeginsPerApplication: 20 },
+  { limits: { maxActiveTransactions: 20 } },
+]) {
+  test(`only used xids count towards ${JSON.stringify(options)}`, async (t) => {
+    const { client } = await start(t, options)
+    const [xid] = await client.reserve(10)
+    await assert.rejects(client.reserve(1))
+    await client.statusOf(xid!)
+    for (let i = 1; i < 20; i++) await client.begin()
+    await assert.rejects(client.begin())
+  })
+}
+
+test('a full disk, a long timeout and a large count refuse a reservation', async (t) => {
+  const journal = createMemoryJournal()
+  const { client } = await start(t, { journal })
+  const [xid] = await client.reserve(1)
+  await assert.rejects(client.reserve(1025))
+  await assert.rejects(client.reserve(1, 2 ** 32))
+  journal.setFull(true)
+  await assert.rejects(client.reserve(1), /SETTEE_JOURNAL_FULL/)
+  assert.equal(await client.rollback(xid!), 'Rollbacked')
+})
+
+test('without the offer, a busy client waits for each begin', async (t) => {
+  const { runsAhead, client } = await startBusy(t, { allowsRecord: () => false })
+  assert.equal(await runsAhead(), false)
+  await assert.rejects(client.reserve(1))
+})
