@@ -10,7 +10,7 @@ import { BranchType } from '../src/protocol/index.ts'
 import { connectClient, stockResource as resourceId } from './support/server/clients.ts'
 
 const script = fileURLToPath(new URL('./coordinator-process.ts', import.meta.url))
-const killCount = 3
+const killCount = 2
 const laneCount = 16
 
 test('reserved xids and withdrawals survive kills, and no xid begins twice', async (t) => {

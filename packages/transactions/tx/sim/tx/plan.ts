@@ -106,8 +106,8 @@ export function planSeed(seed: number): SeedPlan {
   const limits = chance.happens(0.3) ? { maxFinishedTransactions: 5 } : {}
   const faultsUntilMs = Math.min(spreadMs + 5000, calmMs)
   const plan = { seed, faults, faultsUntilMs, applicationCount, databaseCount, limits }
+  if (seed % 3 !== 2) return { ...plan, transfers, usesOffers: false }
   const offers = createChance(seed, 'offers')
-  if (!offers.happens(0.4)) return { ...plan, transfers, usesOffers: false }
   return {
     ...plan,
     transfers: transfers.map((one) => adaptToOffers(one, offers)),

@@ -134,8 +134,8 @@ export const journalMutants: readonly Mutant[] = [
         to: `Math.max(this.#lastId + 1, 0 * now)`,
       },
       {
-        path: `${server}/coordinator.ts`,
-        from: `findRefusal(this.state, command) ??`,
+        path: `${server}/begins.ts`,
+        from: `findBeginRefusal(state, command) ??`,
         to: ``,
       },
       {
