@@ -6,6 +6,7 @@ import { isSetteeError, type SetteeError } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { deniedCode } from '../protocol/denial.ts'
 import { GlobalStatus } from '../protocol/index.ts'
+import type { CoordinatorLink } from './coordinator-link.ts'
 import { endingOfStatus, rollbackStatusOf } from './global-outcome.ts'
 import { rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
 import type { TransactionManager } from './transaction-manager.ts'
@@ -62,9 +63,10 @@ export async function commitOrExplain(
   manager: TransactionManager,
   xid: string,
   checksOwner: boolean,
+  link?: CoordinatorLink,
 ): Promise<void> {
   try {
-    await manager.commit(xid, { checksOwner })
+    await manager.commit(xid, { checksOwner, link })
   } catch (error) {
     if (!isGone(error)) throw error
     // For Seata's clients, the coordinator responds to a commit after a finished rollback as if it

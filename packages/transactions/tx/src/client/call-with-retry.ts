@@ -28,6 +28,7 @@ function findLeaderChangeError(
   link: CoordinatorLink,
   response: TransactionResult,
 ): SetteeError | undefined {
+  if (response.exceptionCode === ExceptionCode.Unknown) return undefined
   const code = fromWireOrdinal(response.exceptionCode, link.serverVersion)
   const isLeaderChange = code === ExceptionCode.IO || code === ExceptionCode.NotRaftLeader
   return isLeaderChange ? txError('SETTEE_TX_STORE_FAILED', response.msg) : undefined

@@ -121,6 +121,11 @@ export class ReservedXids {
   }
 }
 
+/** Saves building and hashing a string for each transaction. */
+let last = { name: '', timeoutMs: 0, key: '' }
+
 function keyOf(name: string, timeoutMs: number): string {
-  return `${timeoutMs} ${name}`
+  if (name !== last.name || timeoutMs !== last.timeoutMs)
+    last = { name, timeoutMs, key: `${timeoutMs} ${name}` }
+  return last.key
 }

@@ -39,6 +39,12 @@ export interface TransactionManagerOptions {
   readonly endTimeoutMs?: number
 }
 
+interface CommitOptions {
+  readonly checksOwner?: boolean
+  /** Default: the manager's own link. */
+  readonly link?: CoordinatorLink | undefined
+}
+
 const limitTable: NumberOptionTable<keyof TransactionManagerOptions> = {
   requestTimeoutMs: [15_000, durationRange],
   beginTimeoutMs: [10_000, durationRange],
@@ -96,9 +102,12 @@ export class TransactionManager {
    * @throws SETTEE_TX_ROLLED_BACK; SETTEE_TX_OUTCOME_UNKNOWN if the coordinator did not respond in
    *   time or has forgotten the transaction; SETTEE_TX_COMMIT_FAILED.
    */
-  commit(xid: string, { checksOwner = false } = {}): Promise<void> {
+  commit(
+    xid: string,
+    { checksOwner = false, link = this.#link }: CommitOptions = {},
+  ): Promise<void> {
     const extraData = checksOwner ? ownerOnly : ''
-    return this.#commit(xid, { type: MessageType.GlobalCommit, xid, extraData }, this.#link)
+    return this.#commit(xid, { type: MessageType.GlobalCommit, xid, extraData }, link)
   }
 
   /**

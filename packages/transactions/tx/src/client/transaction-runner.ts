@@ -10,7 +10,7 @@ import {
 } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
-import { withdrawalOffer } from '../protocol/offers.ts'
+import { reservationOffer, withdrawalOffer } from '../protocol/offers.ts'
 import { joinName } from '../protocol/transaction-name.ts'
 import { commitOrExplain } from './by-xid.ts'
 import { CommitHolds } from './commit-holds.ts'
@@ -36,6 +36,7 @@ export interface RunnerPorts extends HeldBranchesPorts {
 
 export interface RunningTransaction {
   readonly xid: string
+  readonly offers: string
   readonly holds: CommitHolds
   /** The branches that the commit will carry. */
   readonly held: HeldBranches | undefined
@@ -87,9 +88,7 @@ export class TransactionRunner {
       this.running.delete(xid)
     }
     try {
-      await (held?.isEmpty === false
-        ? held.commit((error, outcome) => this.#reportRollback(error, outcome, onRollback))
-        : commitOrExplain(this.#ports.manager, xid, false))
+      await this.#commit(transaction, onRollback)
     } catch (error) {
       if (isSetteeError(error, 'SETTEE_TX_ROLLED_BACK'))
         this.#reportRollback(error, rollbackOutcomeFromError(xid, error), onRollback)
@@ -122,9 +121,22 @@ export class TransactionRunner {
     span?.set('xid', xid)
     const holds = new CommitHolds(offers.includes(withdrawalOffer))
     const held = HeldBranches.ifOffered(this.#ports, begun)
-    const transaction = { xid, holds, held, earlyRollback: undefined }
+    const transaction = { xid, offers, holds, held, earlyRollback: undefined }
     this.running.set(xid, transaction)
     return transaction
+  }
+
+  #commit(
+    { xid, held, offers }: RunningTransaction,
+    onRollback: NewTransaction['onRollback'],
+  ): Promise<void> {
+    if (held?.isEmpty === false)
+      return held.commit((error, outcome) => this.#reportRollback(error, outcome, onRollback))
+    const { manager, link } = this.#ports
+    // Settee's coordinator accepts a commit on either connection. On that of the resource manager,
+    // it shares a socket write with the registrations of other transactions.
+    const sharesWrites = link.isReady && offers.includes(reservationOffer)
+    return commitOrExplain(manager, xid, false, sharesWrites ? link : undefined)
   }
 
   /** Never rejects, so that a failed rollback does not hide the work's error. */

@@ -9,6 +9,7 @@
  * lock; without it the coordinator refuses immediately and the client polls, as Seata's does.
  * `statement` shows operators what made the changes, without values.
  */
+import { parseFields } from '../protocol/json-fields.ts'
 
 export interface LockOptions {
   readonly holdsRowLocks: boolean
@@ -18,7 +19,7 @@ export interface LockOptions {
 
 /** Reads applicationData. Invalid JSON gives the defaults, as in Seata. */
 export function readLockOptions(applicationData: string): LockOptions {
-  const fields = parseObject(applicationData)
+  const fields = parseFields(applicationData)
   const { autoCommit, lockWaitMs } = fields
   return {
     holdsRowLocks: autoCommit === false,
@@ -63,7 +64,7 @@ export function readBranch(applicationData: string): { statement: string; marks:
     applicationData,
   )
   if (!hasSetteeFields) return { statement: '', marks: noBranchOptions }
-  const { statement, orderKey, lane, hasCancel, reportsPhaseOne } = parseObject(applicationData)
+  const { statement, orderKey, lane, hasCancel, reportsPhaseOne } = parseFields(applicationData)
   const marks: BranchOptions = {
     ...(isNonEmptyString(orderKey) && { orderKey }),
     ...(isNonEmptyString(lane) && lane.length <= maxLaneLength && { lane }),
@@ -75,15 +76,3 @@ export function readBranch(applicationData: string): { statement: string; marks:
 
 const isNonEmptyString = (value: unknown): value is string =>
   typeof value === 'string' && value !== ''
-
-type Fields = Readonly<Record<string, unknown>>
-
-function parseObject(text: string): Fields {
-  if (text === '') return {}
-  try {
-    const value = JSON.parse(text) as Fields | null
-    return typeof value === 'object' && value !== null ? value : {}
-  } catch {
-    return {}
-  }
-}

@@ -368,7 +368,9 @@ function buildCommand(
   lockWaitedMs: number,
   now: number,
 ): RegisterBranchCommand {
-  return { kind: 'registerBranch', ...request, branchId, lockWaitedMs, now }
+  const { xid, branchType, resourceId, clientId, lockKeys, applicationData } = request
+  // prettier-ignore
+  return { kind: 'registerBranch', xid, branchType, resourceId, clientId, lockKeys, applicationData, branchId, lockWaitedMs, now }
 }
 
 /**

@@ -140,8 +140,8 @@ export function endBranch(
 
 /** Releases the locks of `branches`, with one effect for all of them. */
 function releaseLocks(state: CoordinatorState, branches: readonly Branch[], step: Step): void {
+  if (branches.every(({ locks }) => locks.length === 0)) return
   const releasedLocks = branches.flatMap(({ locks }) => locks)
-  if (releasedLocks.length === 0) return
   state.locks.release(releasedLocks)
   for (const branch of branches) branch.locks = noLocks
   step.effects.push({ kind: 'locksReleased', locks: releasedLocks })

@@ -3,6 +3,7 @@
  * Seata and earlier releases store them, and otherwise ignore them. @format
  */
 import { constraintLockOffer } from './constraint-lock.ts'
+import { parseFields } from './json-fields.ts'
 
 export interface BranchLocation {
   /** Identifies the database. Only the resource interprets it. */
@@ -47,9 +48,5 @@ export function readsFormerIds(serverVersion: string): boolean {
 }
 
 function parseObject(text: string): Readonly<Record<string, unknown>> {
-  try {
-    return text.startsWith('{') ? (JSON.parse(text) as Record<string, unknown>) : {}
-  } catch {
-    return {}
-  }
+  return text.startsWith('{') ? parseFields(text) : {}
 }

@@ -89,6 +89,6 @@ export type ExceptionCode = (typeof ExceptionCode)[keyof typeof ExceptionCode]
 
 /** The name of a value in one of the tables above, such as `AsyncCommitting`; `#n` if unknown. */
 export function nameOf(table: Readonly<Record<string, number>>, value: number): string {
-  for (const [name, number] of Object.entries(table)) if (number === value) return name
+  for (const name in table) if (table[name] === value) return name
   return `#${value}`
 }
