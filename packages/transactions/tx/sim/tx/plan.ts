@@ -106,7 +106,7 @@ export function planSeed(seed: number): SeedPlan {
   const limits = chance.happens(0.3) ? { maxFinishedTransactions: 5 } : {}
   const faultsUntilMs = Math.min(spreadMs + 5000, calmMs)
   const plan = { seed, faults, faultsUntilMs, applicationCount, databaseCount, limits }
-  if (seed % 3 !== 2) return { ...plan, transfers, usesOffers: false }
+  if (![1, 6, 8].includes(seed % 10)) return { ...plan, transfers, usesOffers: false }
   const offers = createChance(seed, 'offers')
   return {
     ...plan,

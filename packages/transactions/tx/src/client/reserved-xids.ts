@@ -57,10 +57,12 @@ export class ReservedXids {
   open(name: string, key: string | undefined, timeoutMs: number): Begun | Promise<Begun> {
     const fullName = joinName(name, key)
     const nowMs = this.#link.clock.monotonic()
-    const { deadlineMs = Infinity } = currentContext()
+    const { deadlineMs = Infinity, span } = currentContext()
     const supply = nowMs < deadlineMs ? this.#supplies.get(keyOf(name, timeoutMs)) : undefined
     const begun = supply?.take(nowMs)
     if (begun === undefined) return this.#begin(name, fullName, timeoutMs)
+    // The trace store recognises an open transaction by this span.
+    if (span !== undefined) this.#link.tracer.open('client', 'tx GlobalBegin', span)?.end()
     this.#notices.set(begun.xid, { fullName, hasKey: fullName !== name, link: undefined })
     if (this.#xidsOfTurn.push(begun.xid) === 1) this.#afterTurn(this.#sendNotices)
     return begun

@@ -68,6 +68,26 @@ test('a message adds no record before the commit, and needs no call of its produ
   assert.deepEqual(confirms, ['coordinator a', 'coordinator b'])
 })
 
+test('a message keeps its place among the branches if an earlier one withdraws', async (t) => {
+  const { coordinator, tx, send } = await start(t)
+  const stock = await coordinator.connect({ resourceIds: 'stock' })
+  const xid = await tx.run({ name: 'pay' }, async () => {
+    const own = tx.currentXid()!
+    const first = await stock.branch(own, 'item:1', { resourceId: 'stock' })
+    await send('a')
+    await stock.withdraw(own, first)
+    await stock.branch(own, 'item:2', { resourceId: 'stock' })
+    await send('b')
+    return own
+  })
+  const { state } = coordinator.server
+  const { branches } = (state.transactions.get(xid) ?? state.finished(xid))!
+  assert.deepEqual(
+    branches.map((branch) => branch.resourceId),
+    [resourceId, 'stock', resourceId],
+  )
+})
+
 test('the producer confirms if the queue fails, or if the queue might not admit it', async (t) => {
   const { policy, confirms, tx, send } = await start(t)
   policy.hasQueueFailed = true

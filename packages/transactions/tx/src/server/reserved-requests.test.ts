@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { createMemoryJournal } from '@settee/journal/internal'
 import { withBusinessKey } from '@settee/kit/internal'
+import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import {
   cleanUpAll,
@@ -72,6 +73,31 @@ test('the business key arrives with a commit, a rollback, a registration, or by 
     )
     assert.equal((state.transactions.get(xid) ?? state.finished(xid))!.name, 'pay [order-1]')
   }
+})
+
+test('begin and registration share a socket write, also with a business key', async (t) => {
+  const { server, clock, cleanUps } = await start(t)
+  const writes: Buffer[] = []
+  const filterRequest = (bytes: Buffer): Buffer => (writes.push(bytes), bytes)
+  const relay = await startRelay(t, Number(server.address.split(':')[1]), { filterRequest })
+  const tx = createTx({ applicationId: 'shop', address: `127.0.0.1:${relay.port}`, clock })
+  cleanUps.push(() => tx.close())
+  tx.resources.connect!()
+  async function update(): Promise<void> {
+    await new Promise((resolve) => process.nextTick(resolve))
+    const branch = { xid: tx.currentXid()!, branchType: BranchType.AT, resourceId: stockResource }
+    await tx.resources.port.registerBranch({
+      ...branch,
+      lockKeys: 'item:1',
+      lockWaitMs: 0,
+      holdsRowLocks: true,
+    })
+  }
+  for (let i = 0; i < 10; i++) await tx.run({ name: 'pay' }, update)
+  writes.length = 0
+  await tx.run({ name: 'pay' }, update)
+  await withBusinessKey('order-1', () => tx.run({ name: 'pay' }, update))
+  assert.equal(writes.length, 4)
 })
 
 test('a request of another process begins the transaction, once, and cannot name it', async (t) => {

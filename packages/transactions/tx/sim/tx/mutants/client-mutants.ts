@@ -61,16 +61,16 @@ export const clientMutants: readonly Mutant[] = [
     description: 'a begin is answered before it is in the journal',
     patches: [
       {
-        path: `${server}/coordinator.ts`,
-        from: `    this.#propose(command, done, newWork)\n`,
-        to: `    this.#propose(command, () => {}, newWork)\n`,
+        path: `${server}/begins.ts`,
+        from: `    propose(command, done, newWork)\n`,
+        to: `    propose(command, () => {}, newWork)\n`,
       },
       {
-        path: `${server}/coordinator.ts`,
+        path: `${server}/begins.ts`,
         from: `    if (refusal !== null) return done(undefined, refused(refusal))
 `,
         to: `    if (refusal !== null) return done(undefined, refused(refusal))
-    reply({ refusal: null, status: GlobalStatus.Begin, effects: [] }, undefined, xid)
+    reply({ refusal: null, status: 1, effects: [] }, undefined, xid)
 `,
       },
     ],

@@ -61,9 +61,13 @@ export const offerMutants: readonly Mutant[] = [
   },
   {
     name: 'taken-xid-is-returned',
-    description: 'a client returns an xid that it has taken',
+    description: 'a client returns xids that it has taken',
     patches: [
-      { path: `${client}/xid-supply.ts`, from: '? old.nextId : 0', to: '? old.nextId - 1 : 0' },
+      {
+        path: `${client}/xid-supply.ts`,
+        from: '? old.nextId : 0',
+        to: '? old.endId - old.count : 0',
+      },
     ],
     caughtBy: notHonoured,
   },
