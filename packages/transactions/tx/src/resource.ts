@@ -32,6 +32,7 @@ export type {
   BranchPort,
   BranchRegistration,
   InternalRegistration,
+  InternalResourceHost,
   Resource,
   ResourceHost,
   TransactionHost,

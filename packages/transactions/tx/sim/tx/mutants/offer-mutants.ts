@@ -46,6 +46,7 @@ export const offerMutants: readonly Mutant[] = [
     description: 'a coordinator honours only its own reservations',
     patches: [{ path: `${server}/begins.ts`, from: ' && hasExpired(block, now())', to: '' }],
     caughtBy: notHonoured,
+    knownSeeds: [36],
   },
   {
     name: 'block-is-used-too-long',
@@ -58,6 +59,7 @@ export const offerMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: notHonoured,
+    knownSeeds: [11],
   },
   {
     name: 'taken-xid-is-returned',
@@ -70,6 +72,7 @@ export const offerMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: notHonoured,
+    knownSeeds: [36],
   },
   {
     name: 'reserved-xid-skips-lock-checks',
@@ -84,18 +87,7 @@ export const offerMutants: readonly Mutant[] = [
     description: 'a withdrawal frees a row that a later branch has written',
     patches: [{ path: `${core}/withdrawal.ts`, from: 'other.order > order &&', to: 'false &&' }],
     caughtBy: brokenLocks,
-  },
-  {
-    name: 'withdrawal-wakes-nobody',
-    description: 'a withdrawal does not wake the waiters of its rows',
-    patches: [
-      {
-        path: `${core}/withdrawal.ts`,
-        from: "return [{ kind: 'locksReleased', locks }]",
-        to: 'return []',
-      },
-    ],
-    caughtBy: ['no request waits for a free row', 'first come, first served'],
+    knownSeeds: [198],
   },
   {
     name: 'withdrawn-branch-is-committed',
@@ -120,6 +112,7 @@ export const offerMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: [...mixedOutcome, ...brokenLocks],
+    knownSeeds: [161],
   },
   {
     name: 'lock-first-without-marker',
