@@ -47,9 +47,18 @@ type Host = Required<Pick<InternalResourceHost, 'holdCommit' | 'canWithdraw' | '
 /** How long a row takes the ordinary path after an attempt on it has missed, in ms. */
 const rowPauseMs = 1000
 const maxPausedRows = 1000
-/** After this many misses in a row, a statement tries only one in `probeInterval` executions. */
-const maxMisses = 8
-const probeInterval = 32
+/** A miss costs about as much as this many successes save. */
+const missCost = 3
+/** A statement pauses while its misses have cost this much more than its successes have saved. */
+const toleratedCost = 24
+/** The longest pause of a statement, in executions. */
+const maxSkips = 1000
+
+interface Misses {
+  cost: number
+  /** The executions until the next attempt. */
+  skips: number
+}
 
 /** Returns undefined if the option is off, or if the host lacks an operation. */
 export function createLockFirst(
@@ -66,8 +75,7 @@ export class LockFirst {
   readonly #clock: Clock
   /** The end of each pause, by lock keys. */
   readonly #pausedRows = new Map<string, number>()
-  /** The executions of each plan since its last success. */
-  readonly #misses = new WeakMap<object, number>()
+  readonly #misses = new WeakMap<object, Misses>()
 
   constructor(host: Host, clock: Clock) {
     this.#host = host
@@ -76,9 +84,7 @@ export class LockFirst {
 
   /** Whether this process commits the transaction, and its coordinator withdraws branches. */
   isOffered(xid: string): boolean {
-    const release = this.#holdCommit(xid, '')
-    release?.()
-    return release !== undefined
+    return this.#host.canWithdraw(xid)
   }
 
   /**
@@ -90,54 +96,63 @@ export class LockFirst {
     environment: BranchEnvironment,
     write: KeyedWrite<Result>,
   ): Promise<Result | undefined> {
-    const { xid, plan, lockKeys } = write
     if (this.#isPaused(write)) return undefined
+    const { xid, statement } = write
     const branchId = await register(environment, write)
-    const result =
-      branchId === undefined ? undefined : await this.#write(environment, write, { xid, branchId })
-    if (result === undefined) {
-      this.#misses.set(plan, (this.#misses.get(plan) ?? 0) + 1)
-      if (this.#pausedRows.size >= maxPausedRows) this.#pausedRows.clear()
-      this.#pausedRows.set(lockKeys, this.#clock.monotonic() + rowPauseMs)
-    } else this.#misses.delete(plan)
+    let result: Result | undefined
+    // The transaction's function may have returned during the registration.
+    if (branchId !== undefined && this.isOffered(xid)) {
+      const settled = Promise.withResolvers<void>()
+      const release = this.#host.holdCommit(xid, statement, settled.promise)!
+      try {
+        result = await this.#write(environment, write, { xid, branchId }, release)
+      } finally {
+        settled.resolve()
+      }
+    }
+    this.#noteAttempt(write, result !== undefined)
+    if (branchId !== undefined && result === undefined)
+      await this.#withdraw(environment, { xid, branchId })
     return result
   }
 
-  /** A miss costs up to three round trips, so busy rows and statements that keep missing pause. */
+  /** A miss costs up to three round trips, so busy rows and statements that often miss pause. */
   #isPaused({ plan, lockKeys }: KeyedWrite<unknown>): boolean {
     const untilMs = this.#pausedRows.get(lockKeys)
     if (untilMs !== undefined && this.#clock.monotonic() < untilMs) return true
-    const misses = this.#misses.get(plan) ?? 0
-    if (misses < maxMisses || misses % probeInterval === 0) return false
-    this.#misses.set(plan, misses + 1)
-    return true
+    const misses = this.#misses.get(plan)
+    return misses !== undefined && misses.skips-- > 0
   }
 
-  #holdCommit(xid: string, work: string): (() => void) | undefined {
-    return this.#host.canWithdraw(xid) ? this.#host.holdCommit(xid, work) : undefined
+  #noteAttempt({ plan, lockKeys }: KeyedWrite<unknown>, hasWritten: boolean): void {
+    const earlierCost = this.#misses.get(plan)?.cost ?? 0
+    const cost = Math.min(earlierCost + (hasWritten ? -1 : missCost), maxSkips + toleratedCost)
+    if (cost > 0) this.#misses.set(plan, { cost, skips: hasWritten ? 0 : cost - toleratedCost })
+    if (hasWritten) return
+    if (this.#pausedRows.size >= maxPausedRows) this.#pausedRows.clear()
+    this.#pausedRows.set(lockKeys, this.#clock.monotonic() + rowPauseMs)
   }
 
+  /** @param release allows the commit. */
   async #write<Result>(
     environment: BranchEnvironment,
     write: KeyedWrite<Result>,
     branch: BranchKey,
+    release: () => void,
   ): Promise<Result | undefined> {
-    // The transaction's work may have ended during the registration.
-    const release = this.#holdCommit(branch.xid, write.statement)
     let result: Result | undefined
     try {
-      if (release) result = await watchUndoLog(environment, 'write', () => write.run(branch))
+      result = await watchUndoLog(environment, 'write', () => write.run(branch))
     } catch (error) {
       if (write.isDefiniteFailure(error)) {
-        release!()
+        release()
         await this.#withdraw(environment, branch)
-      } else if (await this.#fence(environment, write, branch)) release!()
+      } else if (await this.#fence(environment, write, branch)) release()
       else noteCommit()
       throw error
     }
-    release?.()
-    if (result === undefined) await this.#withdraw(environment, branch)
-    else {
+    release()
+    if (result !== undefined) {
       noteCommit()
       environment.outsideWrites.noteWrite(write.tableName, 'inside')
     }

@@ -33,6 +33,7 @@ import {
   type StatementNode,
 } from '@settee/sql/internal/postgres'
 import { captureRefusalOf, refuseUnlessCaptured } from './capture/refusal.ts'
+import { keyedFormOf } from './lock-first/keyed-form.ts'
 import { planPinnedUpdate } from './pinned-update.ts'
 import {
   readsOldOfUpdate,
@@ -170,6 +171,7 @@ function planWrite(analysis: Analysis, sql: SqlText, statement: WriteNode): Writ
   const { node } = statement
   refuseNested(node, lockableTableOf(statement))
   const calls = callsOf(node)
+  const keyed = keyedFormOf(sql, statement, calls)
   if (statement.kind === 'UpdateStmt' && !features.hasReturningOld) {
     const { pin, text } = planPinnedUpdate(grammar, sql, statement.node)
     const { whereClause, withClause, fromClause } = statement.node
@@ -181,13 +183,14 @@ function planWrite(analysis: Analysis, sql: SqlText, statement: WriteNode): Writ
       calls: [...repeatedCalls, ...calls],
       text,
       pin,
+      keyed,
     }
   }
   const returning = returningOf(statement, target.image)
   const parts = splitReturning(sql, returning)
   const text = joinReturning(parts, imageColumns(returning.target, target.image, parts))
   expectAllowed(grammar, text)
-  return { kind: 'WRITE', ...target, calls, text, pin: undefined }
+  return { kind: 'WRITE', ...target, calls, text, pin: undefined, keyed }
 }
 
 /**

@@ -61,6 +61,7 @@ export interface HandleOptions {
 export class AtClient {
   readonly #environment: AtEnvironment
   readonly #session: DeferredBeginSession
+  readonly #driverSession: PgClient
   #local: PostgresTransaction | undefined
 
   /** The global lock conflict of the last local transaction; undefined if it had none. */
@@ -71,6 +72,7 @@ export class AtClient {
   /** @param session runs internal statements on the connection, bypassing the interception. */
   constructor(environment: AtEnvironment, session: PgClient) {
     this.#environment = environment
+    this.#driverSession = session
     this.#session = new DeferredBeginSession(session)
   }
 
@@ -276,6 +278,11 @@ export class AtClient {
     isPooled: boolean,
   ): Promise<Outcome<PgResult>> {
     await this.#checkNoOpenTransaction(xid)
+    if (plan.kind === 'WRITE' && plan.keyed && this.#environment.lockFirst?.isOffered(xid)) {
+      const { runLockFirst } = await loadEngine()
+      const result = await runLockFirst(this.#environment, this.#driverSession, xid, plan, query)
+      if (result !== undefined) return { result }
+    }
     const attempt = (): Promise<Outcome<PgResult>> =>
       runStatementAsBranch(this.#environment, this.#session, { xid, plan, query })
     if (isPooled) return attempt()

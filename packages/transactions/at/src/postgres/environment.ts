@@ -1,6 +1,7 @@
 /** The dependencies that all connections of one PostgreSQL resource share. */
 import type { Connection, SqlMode } from '@settee/drivers/internal/postgres'
 import type { BranchEnvironment } from '../branch.ts'
+import type { BranchKey } from '../undo/undo-log.ts'
 import type { TableCache } from './catalog/table-cache.ts'
 import type { Plan } from './plan.ts'
 import type { Roles } from './roles.ts'
@@ -10,6 +11,8 @@ export interface AtEnvironment extends BranchEnvironment, Omit<SqlMode, 'watch' 
   readonly tables: TableCache
   readonly roles: Roles
   readonly undoTable: UndoTable
+  /** Commits a branch's rollback marker on a connection of phase two. */
+  readonly fence: (branch: BranchKey) => Promise<void>
   /** Plans a statement; throws SETTEE_TX_UNSUPPORTED_SQL. */
   readonly planOf: (client: Connection, text: string) => Plan | Promise<Plan>
 }

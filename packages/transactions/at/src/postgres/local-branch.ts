@@ -6,6 +6,7 @@ import { waitForGlobalLocks, changesOf, commitBranch, type LocalCompletion } fro
 import { LocalTransaction } from '../local-transaction.ts'
 import { packUndoLog } from '../undo/compression.ts'
 import type { DeferredBeginSession } from './deferred-begin.ts'
+import { isDefiniteFailure } from './definite-failure.ts'
 import type { AtEnvironment } from './environment.ts'
 import { loadEngine } from './load-engine.ts'
 import type { ChangePlan, OpaquePlan } from './plan.ts'
@@ -123,11 +124,7 @@ function createCompletion(environment: AtEnvironment, client: PgClient): LocalCo
       invalidateTables(environment, error)
       return rollBack(client, error)
     },
-    // The failure is certain if nothing was sent, or if the server reported the failure and is
-    // still connected.
-    isDefiniteFailure: (error) =>
-      isUnsent(error) ||
-      (client.isLost?.() === false ? sqlState(error) !== undefined : hasErrorSeverity(error)),
+    isDefiniteFailure: (error) => isDefiniteFailure(client, error),
     isDuplicateUndoRow: (error) => undoTable.isDuplicateUndoRow(error),
   }
 }
@@ -146,14 +143,4 @@ export function invalidateTables({ tables, roles }: AtEnvironment, error: unknow
   const state = sqlState(error)
   if (state === '42P01' || state === '42703' || state === '3F000') tables.clear()
   if (state === '42501') roles.clear()
-}
-
-/** Matches the driver's error for a connection that was already broken. */
-function isUnsent(error: unknown): boolean {
-  return error instanceof Error && error.message.endsWith('is not queryable')
-}
-
-/** Whether the severity is ERROR, as opposed to FATAL, which ends the connection. */
-function hasErrorSeverity(error: unknown): boolean {
-  return error instanceof Error && 'severity' in error && error.severity === 'ERROR'
 }

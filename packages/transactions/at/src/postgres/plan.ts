@@ -71,6 +71,22 @@ export interface WritePlan extends Target, HasFallback {
   readonly text: string
   /** How to read the rows before an UPDATE, on servers whose RETURNING does not support old.*. */
   readonly pin: BeforeImagePlan | undefined
+  /** Set if the statement may name one row, so that it can take the global lock first. */
+  readonly keyed?: KeyedForm | undefined
+}
+
+export type Constant = { readonly parameter: number } | { readonly literal: unknown }
+
+/** The parts of `head body WHERE condition RETURNING returning`. The body starts with the table. */
+export interface KeyedForm {
+  readonly head: string
+  readonly body: string
+  readonly condition: string
+  readonly returning: readonly string[]
+  readonly alias: string
+  readonly parameterCount: number
+  /** What the row's columns equal, by name. For an INSERT that names no columns, by index. */
+  readonly constants: ReadonlyMap<string | number, Constant | undefined>
 }
 
 export interface BeforeImagePlan {

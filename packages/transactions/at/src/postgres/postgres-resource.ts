@@ -229,6 +229,7 @@ function openResource(
     },
     passesOnPool: (connection, text) => passesOnPool(environment, connection, text),
     retryOnConflict: (xid, attempt) => retryOnConflict(environment, xid, attempt),
+    fence: (branch) => dialect.inTransaction((work) => work.insertRollbackMarker(branch)),
     planOf: createPlanner(maxPlanBytes),
   }
   const lockTimeoutMs = rollbackLockTimeoutOf(options)

@@ -1,0 +1,114 @@
+/** Decides whether a statement can take its global lock first on a table, and reads its key. */
+import { describeStatements } from '../../statement-text.ts'
+import type { LogShape } from '../../undo/log-template.ts'
+import type { Column, Table } from '../catalog/table.ts'
+import type { AtEnvironment } from '../environment.ts'
+import type { Constant, WritePlan } from '../plan.ts'
+import { Precaution, requirementsOf } from '../record/requirements.ts'
+import { buildStatement } from './statement.ts'
+import { hasValueSql } from './value-sql.ts'
+
+export interface KeyedStatement {
+  readonly text: string
+  /** Such as `UPDATE account`. */
+  readonly description: string
+  /** In the order of the table's columns, as in lock keys. */
+  readonly key: readonly { readonly constant: Constant; readonly read: KeyReader }[]
+}
+
+/** Returns a value as the server would print it; undefined if that is not certain. */
+type KeyReader = (text: string) => string | undefined
+
+const readInteger: KeyReader = (text) => (/^(?:0|-?[1-9]\d{0,18})$/.test(text) ? text : undefined)
+/** An entry of an index has at most 2,704 bytes. */
+const readText: KeyReader = (text) => (text.length <= 500 && text.isWellFormed() ? text : undefined)
+const readUuid: KeyReader = (text) =>
+  /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text) ? text.toLowerCase() : undefined
+
+const keyReaders: ReadonlyMap<string, KeyReader> = new Map([
+  ['int2', readInteger],
+  ['int4', readInteger],
+  ['int8', readInteger],
+  ['uuid', readUuid],
+  ['text', readText],
+  ['varchar', readText],
+])
+
+/** Statements with literals are all different, so the cache of each table has a limit. */
+const maxCachedStatements = 100
+const cache = new WeakMap<Table, Map<WritePlan, KeyedStatement | undefined>>()
+
+export function keyedStatementOf(
+  environment: AtEnvironment,
+  plan: WritePlan,
+  table: Table,
+  undoTable: string,
+): KeyedStatement | undefined {
+  let statements = cache.get(table)
+  if (statements?.has(plan)) return statements.get(plan)
+  if (statements === undefined || statements.size >= maxCachedStatements)
+    cache.set(table, (statements = new Map()))
+  const form = plan.keyed!
+  const recorded = table.columns.filter(
+    ({ name, isGenerated, isPrimaryKey }) =>
+      !isGenerated && (isPrimaryKey || plan.verb !== 'UPDATE' || plan.columns.includes(name)),
+  )
+  const key = table.columns.flatMap((column, i) => {
+    const constant = form.constants.get(column.name) ?? form.constants.get(i)
+    const read = keyReaderOf(column)
+    return constant && read ? [{ constant, read }] : []
+  })
+  const sqlType = plan.verb as LogShape['sqlType']
+  const statement =
+    key.length === table.primaryKey.length && recorded.every(hasValueSql) && isPlain(plan, table)
+      ? {
+          text: buildStatement(environment, { plan, form, table, recorded, undoTable }),
+          description: describeStatements([{ sqlType, tableName: table.name }]),
+          key,
+        }
+      : undefined
+  statements.set(plan, statement)
+  return statement
+}
+
+/** Under some collations, different texts are equal. */
+function keyReaderOf({ isPrimaryKey, collateSql, typeName }: Column): KeyReader | undefined {
+  return isPrimaryKey && collateSql === '' ? keyReaders.get(typeName) : undefined
+}
+
+/** Whether the statement writes only its row, and needs only that row's global lock. */
+function isPlain(plan: WritePlan, table: Table): boolean {
+  const { precaution, refusal } = requirementsOf(table, plan)
+  const mayChange = ({ name, isGenerated }: Column): boolean =>
+    isGenerated || plan.columns.includes(name)
+  return (
+    table.isPortable &&
+    table.root === undefined &&
+    !table.isKeyDeferrable &&
+    precaution === Precaution.none &&
+    refusal === undefined &&
+    table.valueKeys.every(
+      ({ columns }) => plan.verb === 'UPDATE' && !columns.some((i) => mayChange(table.columns[i]!)),
+    )
+  )
+}
+
+/** The oids of no type, int8, int2, int4, text, varchar and uuid. */
+const exactTypes: ReadonlySet<unknown> = new Set([0, 20, 21, 23, 25, 1043, 2950])
+
+/** The statement compares the row with these texts, so it never changes a row that has another key. */
+export function readKey({ key }: KeyedStatement, values: readonly unknown[]): string[] | undefined {
+  const texts: string[] = []
+  for (const { constant, read } of key) {
+    let value = 'literal' in constant ? constant.literal : values[constant.parameter - 1]
+    // postgres.js wraps each parameter with its type.
+    if (value instanceof Object && 'type' in value && 'value' in value && exactTypes.has(value.type))
+      value = value.value
+    if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'bigint')
+      return undefined
+    const text = read(String(value))
+    if (text === undefined) return undefined
+    texts.push(text)
+  }
+  return texts
+}

@@ -1,0 +1,98 @@
+/** Runs a statement that names its primary key after it has taken the global lock (../../lock-first.ts). */
+import {
+  rawText,
+  sqlState,
+  type PgClient,
+  type PgQuery,
+  type PgResult,
+} from '@settee/drivers/internal/postgres'
+import { lockKeysOf } from '../../lock-keys.ts'
+import { Effect } from '../catalog/routine-source.ts'
+import type { AtEnvironment } from '../environment.ts'
+import { isDefiniteFailure } from '../definite-failure.ts'
+import { referenceOf, type WritePlan } from '../plan.ts'
+import { takeColumns } from '../record/image-rows.ts'
+import { keyedStatementOf, readKey } from './keyed-statement.ts'
+import { firstImageName } from './statement.ts'
+
+/**
+ * The server locks tables and plans before it runs a statement, so these settings need a statement
+ * of their own.
+ *
+ * - The wait for a table, or for another INSERT of the key, stays well below the default of
+ *   `lockWaitWithRowLocksMs`.
+ * - A plan that was made while the undo table was empty would scan it for ever.
+ * - A policy on the undo table causes an error, instead of hiding later branches.
+ */
+const settings = {
+  text:
+    "SELECT WHERE pg_catalog.concat(pg_catalog.set_config('lock_timeout', '20', true), " +
+    "pg_catalog.set_config('enable_seqscan', 'off', true), " +
+    "pg_catalog.set_config('row_security', 'off', true)) IS NULL",
+}
+
+const cancelledState = '57014'
+/** The classes of errors that a changed table causes. */
+const staleStates = /^(?:42|0A|3F)/
+
+/** @returns undefined if nothing was written, and the ordinary path must run the statement. */
+export async function runLockFirst(
+  environment: AtEnvironment,
+  client: PgClient,
+  xid: string,
+  plan: WritePlan,
+  { values = [] }: PgQuery,
+): Promise<PgResult | undefined> {
+  const { tables, undoTable } = environment
+  if (values.length !== plan.keyed!.parameterCount) return undefined
+  const table = await tables.byName(client, referenceOf(plan.relation))
+  const undoTableSql = await undoTable.find(client)
+  const statement = table && keyedStatementOf(environment, plan, table, undoTableSql!)
+  const key = statement && readKey(statement, values)
+  if (!table || !statement || !key) return undefined
+  if (plan.calls.length > 0) {
+    const { effect, refusal } = await tables.routines.check(client, plan.calls)
+    if (effect !== Effect.none || refusal !== undefined) return undefined
+  }
+  return environment.lockFirst!.run(environment, {
+    xid,
+    // With literals, each execution has another plan.
+    plan: values.length > 0 ? plan : table,
+    tableName: table.name,
+    lockKeys: lockKeysOf([{ tableName: table.name, rows: [{ fields: [], lockTexts: [key] }] }]),
+    statement: statement.description,
+    async run({ branchId }) {
+      try {
+        const result = await queryWithSettings(client, {
+          text: statement.text,
+          values: [...values, xid, String(branchId), ...key],
+          rowMode: 'array',
+          types: rawText,
+        })
+        return result.rowCount === 0 ? undefined : restoreResult(plan, result)
+      } catch (error) {
+        const state = sqlState(error) ?? ''
+        if (state === cancelledState || !isDefiniteFailure(client, error)) throw error
+        if (staleStates.test(state)) tables.forget([table])
+        // The ordinary path gives the error of the user's own text.
+        return undefined
+      }
+    },
+    isDefiniteFailure: (error) => isDefiniteFailure(client, error),
+    fence: environment.fence,
+  })
+}
+
+async function queryWithSettings(client: PgClient, query: PgQuery): Promise<PgResult> {
+  if (client.queryAfter !== undefined) return client.queryAfter(settings, query)
+  const queries = [{ text: 'BEGIN' }, settings, query, { text: 'COMMIT' }]
+  const [, , change, commit] = await Promise.allSettled(queries.map((one) => client.query(one)))
+  if (change!.status === 'rejected') throw change!.reason
+  if (commit!.status === 'rejected') throw commit!.reason
+  return change!.value
+}
+
+function restoreResult({ verb }: WritePlan, result: PgResult): PgResult {
+  const count = result.fields.findLastIndex(({ name }) => name === firstImageName)
+  return takeColumns(Object.assign(result, { command: verb }), Math.max(count, 0))
+}

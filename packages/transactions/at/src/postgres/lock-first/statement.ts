@@ -1,0 +1,164 @@
+/**
+ * Builds the one statement that changes a row and writes its undo log.
+ *
+ * ```
+ * WITH changed AS (
+ *   UPDATE t SET … FROM (SELECT ctid, … FROM t WHERE <key> AND <may write> FOR … SKIP LOCKED) old
+ *   WHERE (<the user's condition>) AND t.ctid = old.ctid RETURNING <the user's columns>, <images>)
+ * INSERT INTO undo_log SELECT … FROM changed WHERE <the table is unchanged, or else fail>
+ * ```
+ *
+ * If the row has changed since the statement's snapshot, `old` is a version that the UPDATE cannot
+ * see, and nothing is written. So the search for later branches is valid for the row that changes.
+ * The parameters are the user's, the xid, the branch id and the key.
+ */
+import { hash } from 'node:crypto'
+import { quoteIdentifier } from '@settee/drivers/internal/postgres'
+import { createLogTemplate, type LogShape } from '../../undo/log-template.ts'
+import { undoContext } from '../../undo/undo-context.ts'
+import type { Column, Table } from '../catalog/table.ts'
+import { versionSql, withVersionForm } from '../catalog/table-version.ts'
+import type { AtEnvironment } from '../environment.ts'
+import { quoteLiteral } from '../internal-query.ts'
+import { referenceOf, type KeyedForm, type WritePlan } from '../plan.ts'
+import { nullIfLossySql } from '../returning.ts'
+import { failSql, valueSql } from './value-sql.ts'
+
+export interface StatementParts {
+  readonly plan: WritePlan
+  readonly form: KeyedForm
+  readonly table: Table
+  /** The columns of each image. */
+  readonly recorded: readonly Column[]
+  /** The qualified name of the undo table. */
+  readonly undoTable: string
+}
+
+/** The name of the first result column after the user's. */
+export const firstImageName = 'settee:0'
+
+/** A longer log takes the ordinary path, which compresses it. In characters. */
+const maxLogLength = 2 ** 20
+
+const [old, changed] = ['"settee:row"', '"settee:changed"']
+const cell = (i: number): string => `"settee:${i}"`
+const nameOf = ({ name }: Column): string => quoteIdentifier(name)
+
+export function buildStatement(environment: AtEnvironment, parts: StatementParts): string {
+  const { form, table, undoTable } = parts
+  const insert =
+    `INSERT INTO ${undoTable} (branch_id, xid, context, rollback_info, log_status, log_created, ` +
+    `log_modified) SELECT ${branchIdSql(form)}, ${xidSql(form)}, '${undoContext}', ` +
+    `${logSql(environment, parts)}, 0, pg_catalog.now(), pg_catalog.now() FROM ${changed} ` +
+    `WHERE ${checksSql(parts)}`
+  const main =
+    form.returning.length === 0 ? insert : `, "settee:log" AS (${insert}) SELECT * FROM ${changed}`
+  // A prepared statement keeps the types of its parameters, so a changed table needs another text.
+  const version = hash('sha256', table.fingerprint).slice(0, 16)
+  return `WITH ${changed} AS (${changeSql(parts)}) ${main} /* ${version} */`
+}
+
+const xidSql = (form: KeyedForm): string => `$${form.parameterCount + 1}::pg_catalog.text`
+const branchIdSql = (form: KeyedForm): string => `$${form.parameterCount + 2}::pg_catalog.int8`
+
+/** @param cellOf returns a column of the images as SQL. */
+function hasKeySql(
+  { form, recorded }: StatementParts,
+  cellOf: (column: Column) => string = nameOf,
+): string {
+  return recorded
+    .filter(({ isPrimaryKey }) => isPrimaryKey)
+    .map((one, i) => `${cellOf(one)} = $${form.parameterCount + 3 + i}::pg_catalog.${one.typeName}`)
+    .join(' AND ')
+}
+
+function changeSql(parts: StatementParts): string {
+  const { plan, form, table, recorded } = parts
+  const { alias, condition } = form
+  // Another search_path must not give the parameters the types of another table.
+  const schema = plan.relation.schema ? '' : table.sql.slice(0, -referenceOf(plan.relation).length)
+  const start = `${form.head} ${schema}${form.body}`
+  const isUpdate = plan.verb === 'UPDATE'
+  const before = isUpdate ? recorded : []
+  const images = [
+    ...before.map((_, i) => `${old}.${cell(i)}`),
+    ...recorded.map((column) => `${alias}.${nameOf(column)}`),
+  ]
+  const list = [...form.returning, ...images.map((image, i) => `${image} AS ${cell(i)}`)].join(', ')
+  const row = `FROM ${table.fromSql} WHERE ${hasKeySql(parts)}`
+  if (plan.verb === 'INSERT')
+    return `${start} WHERE NOT EXISTS (SELECT ${row}) AND ${mayWriteSql(parts)} RETURNING ${list}`
+  const cells = before.map((column, i) => `, ${nameOf(column)} AS ${cell(i)}`).join('')
+  return (
+    `${start} ${isUpdate ? 'FROM' : 'USING'} (SELECT ctid AS "settee:ctid"${cells} ${row} AND ` +
+    `${mayWriteSql(parts)} FOR ${isUpdate ? 'NO KEY ' : ''}UPDATE SKIP LOCKED) AS ${old} ` +
+    `WHERE (${condition}) AND ${alias}.ctid = ${old}."settee:ctid" RETURNING ${list}`
+  )
+}
+
+/**
+ * At a stricter isolation level, the snapshot would precede the lock on the table, and reading the
+ * undo table would make unrelated transactions fail to serialize.
+ */
+function mayWriteSql({ plan, form, table, undoTable }: StatementParts): string {
+  return nullIfLossySql(
+    `${oidSql(referenceOf(plan.relation))} = ${oidSql(table.sql)} AND ` +
+      "pg_catalog.current_setting('role') = 'none' AND " +
+      "pg_catalog.current_setting('transaction_isolation') = 'read committed' AND " +
+      `NOT EXISTS (SELECT FROM ${undoTable} u WHERE u.xid = ${xidSql(form)} ` +
+      `AND u.branch_id > ${branchIdSql(form)})`,
+  )
+}
+
+const oidSql = (name: string): string => `${quoteLiteral(name)}::pg_catalog.regclass`
+
+/**
+ * A changed table must fail the statement, even if no row matches, because a new statement trigger
+ * would still write. The version does not cover the names and types of columns.
+ */
+function checksSql(parts: StatementParts): string {
+  const { plan, form, table, recorded } = parts
+  const text = [form.body, form.condition, ...form.returning].join(' ').toLowerCase()
+  const used = table.columns.filter(
+    (one) => recorded.includes(one) || text.includes(nameOf(one).slice(1, -1).toLowerCase()),
+  )
+  const names = table.columns.map(({ name }) => `${JSON.stringify(name)}:null`).join(',')
+  const isUnchanged = [
+    `${oidSql(table.sql)} = '${table.oid}'::pg_catalog.oid`,
+    `${withVersionForm(versionSql(oidSql(table.sql)), table.versionForm)} = ${quoteLiteral(table.shortVersion)}`,
+    `(SELECT pg_catalog.row_to_json(r.*)::pg_catalog.text FROM (SELECT (NULL::${table.sql}).*) r) = ${quoteLiteral(`{${names}}`)}`,
+    ...used.map(
+      (one) =>
+        `pg_catalog.pg_typeof((NULL::${table.sql}).${nameOf(one)}) = ${quoteLiteral(one.typeSql)}::pg_catalog.regtype`,
+    ),
+  ]
+  const check = assertSql(isUnchanged.join(' AND '), 'the table has changed')
+  if (plan.verb !== 'INSERT') return check
+  const hasKey = hasKeySql(parts, (column) => cell(recorded.indexOf(column)))
+  return `${check} AND ${assertSql(hasKey, 'the row has another key')}`
+}
+
+/** The subquery keeps the planner from evaluating the failure for its estimates. */
+function assertSql(condition: string, reason: string): string {
+  return `CASE WHEN ${condition} THEN true ELSE (SELECT ${failSql(reason)}) = '' END`
+}
+
+function logSql(
+  { limits, undoNamespace }: AtEnvironment,
+  { plan, form, table, recorded }: StatementParts,
+): string {
+  const sqlType = plan.verb as LogShape['sqlType']
+  const texts = createLogTemplate({ sqlType, tableName: table.name, fields: recorded }, undoNamespace)
+  const values = [
+    `pg_catalog.to_json(${xidSql(form)})::pg_catalog.text`,
+    `${branchIdSql(form)}::pg_catalog.text`,
+    ...(sqlType === 'UPDATE' ? [...recorded, ...recorded] : recorded).map((column, i) =>
+      valueSql(column, cell(i)),
+    ),
+  ]
+  const items = texts.flatMap((text, i) => [quoteLiteral(text), ...values.slice(i, i + 1)])
+  const log = `pg_catalog.concat(VARIADIC ARRAY[${items.join(', ')}])`
+  // A character has up to two UTF-16 units. The function fails for a longer text; 4 is its header.
+  const maxLength = Math.min(Math.floor(limits.maxUndoLength / 2), maxLogLength)
+  return `pg_catalog.convert_to(pg_catalog.varchar(${log}, ${maxLength + 4}, false), 'UTF8')`
+}
