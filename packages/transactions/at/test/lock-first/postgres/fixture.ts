@@ -1,0 +1,172 @@
+/** An application with a real coordinator, whose registrations a test can watch and interleave. */
+import assert from 'node:assert/strict'
+import { after, before, type TestContext } from 'node:test'
+import { at, postgresUndoLogDdl, type PostgresAtOptions } from '@settee/at/postgres'
+import { sharePostgres, type SharedServer } from '@settee/databases/shared'
+import { createMemoryJournal } from '@settee/journal/internal'
+import { processLogger } from '@settee/kit'
+import { onCleanUp } from '@settee/test-support/owner'
+import { startRelay } from '@settee/test-support/relay'
+import { createTx } from '@settee/tx'
+import { createTxServer } from '@settee/tx/internal/server'
+import pg from 'pg'
+import postgres from 'postgres'
+
+export const drivers = ['pg', 'postgres.js'] as const
+export const accounts = `CREATE TABLE account (id int PRIMARY KEY, money int CHECK (money >= 0), note text);
+  INSERT INTO account SELECT i, 100 FROM generate_series(1, 50) AS i`
+export const add = 'UPDATE account SET money = money + $1 WHERE id = $2'
+export const missed = ['lock first', 'withdrawal', 'ordinary']
+
+const log = { ...processLogger, info() {}, warn() {} }
+
+interface Options extends PostgresAtOptions {
+  readonly driver?: (typeof drivers)[number]
+  readonly schema?: string
+  /** Default: a coordinator in this process. */
+  readonly address?: string
+}
+
+export type Fixture = Awaited<ReturnType<typeof createFixture>>
+
+/** Call it in a suite. Its tests share a database, which each fixture empties. */
+export function useDatabase(): (t: TestContext, options?: Options) => Promise<Fixture> {
+  let server: SharedServer
+  before(async () => void (server = await sharePostgres()))
+  after(() => server.stop())
+  return (t, options = {}) => createFixture(t, server, options)
+}
+
+async function createFixture(t: TestContext, server: SharedServer, options: Options) {
+  const { driver = 'pg', schema = accounts, address: given, ...atOptions } = options
+  const plain = new pg.Client({ connectionString: server.url })
+  await plain.connect()
+  onCleanUp(t, () => plain.end())
+  await plain.query(`DROP SCHEMA IF EXISTS public, other CASCADE; CREATE SCHEMA public;
+    ${postgresUndoLogDdl()} ${schema}`)
+  const address = given ?? (await startCoordinator(t))
+  const wire = await startWire(t, server.port)
+  const url = Object.assign(new URL(server.url), { port: wire.port }).href
+  const config = { connectionString: url, max: 1 }
+  const pools = [new pg.Pool(config), new pg.Pool({ ...config, max: 4 })]
+  const sql = postgres(url, { max: 1, onnotice() {} })
+  for (const pool of pools) pool.on('error', () => {})
+  onCleanUp(t, () => Promise.all([sql.end({ timeout: 0 }), ...pools.map((pool) => pool.end())]))
+  const { tx, steps, afterNextLock } = openClient(t, address)
+  at(tx, driver === 'pg' ? pools[0] : sql, atOptions)
+  return {
+    ...{ tx, steps, afterNextLock, plain, wire, url, address, sql },
+    /** A second pool, which always takes the ordinary path. */
+    ordinary: at(tx, pools[1]!, { lockFirst: false, lockWaitWithRowLocksMs: 30_000 }),
+    /** Uses one connection. */
+    async query(this: void, text: string, values: unknown[] = []) {
+      return driver === 'pg' ? pools[0]!.query(text, values) : sql.unsafe(text, values)
+    },
+    async money(id = 1): Promise<number | undefined> {
+      return (await plain.query('SELECT money FROM account WHERE id = $1', [id])).rows[0]?.money
+    },
+    /** Runs `work` in a global transaction, and rolls that back. */
+    async undo<Result>(work: () => Promise<Result>): Promise<Result> {
+      let outcome: PromiseSettledResult<Result> | undefined
+      let status: string | undefined
+      const failure = new Error('roll back')
+      steps.length = 0
+      const run = tx.run({ name: 'undo', onRollback: (one) => (status = one.status) }, async () => {
+        ;[outcome] = await Promise.allSettled([work()])
+        throw failure
+      })
+      await assert.rejects(run, failure)
+      if (outcome!.status === 'rejected') throw outcome.reason
+      assert.equal(status, 'finished')
+      return outcome!.value
+    },
+  }
+}
+
+async function startCoordinator(t: TestContext): Promise<string> {
+  const coordinator = createTxServer({
+    port: 0,
+    phaseTwo: { cleanUpPeriodMs: 0 },
+    journal: createMemoryJournal(),
+    onFailed: assert.ifError,
+    log,
+  })
+  await coordinator.start()
+  onCleanUp(t, () => coordinator.stop())
+  return coordinator.address
+}
+
+function openClient(t: TestContext, address: string) {
+  const tx = createTx({ applicationId: 'bank', address, log })
+  onCleanUp(t, () => tx.close())
+  const steps: string[] = []
+  const actions: (() => unknown)[] = []
+  const { port, withdrawBranch } = tx.resources
+  const register = port.registerBranch.bind(port)
+  port.registerBranch = async (branch) => {
+    const step = branch.holdsRowLocks ? 'ordinary' : branch.statement ? 'lock first' : 'wait'
+    steps.push(step)
+    const branchId = await register(branch)
+    if (step === 'lock first') await actions.shift()?.()
+    return branchId
+  }
+  tx.resources.withdrawBranch = (...branch) => {
+    steps.push('withdrawal')
+    return withdrawBranch(...branch)
+  }
+  /** Runs `action` between the next registration and its statement. */
+  const afterNextLock = (action: () => unknown): void => void actions.push(action)
+  return { tx, steps, afterNextLock }
+}
+
+export interface HeldWrite {
+  /** Breaks the connection on the application's side only. */
+  disconnect(this: void): void
+  /** Lets the statement reach the server, and waits until that is idle again. */
+  deliver(mode?: 'no response'): Promise<void>
+}
+
+/** A relay to the database, which counts round trips and can hold back a statement. */
+async function startWire(t: TestContext, port: number) {
+  const idle = Buffer.from('Z\0\0\0\u0005I')
+  let wanted: { text: string; resolve(write: HeldWrite): void } | undefined
+  const held = new Map<object, Buffer[]>()
+  const unanswered = new Set<object>()
+  const muted = new Set<object>()
+  let trips = 0
+  const relay = await startRelay(t, port, {
+    endDelayMs: Infinity,
+    onConnection({ client, target }) {
+      client.on('close', () => held.has(client) || target.destroy())
+      target.on('close', () => client.destroySoon())
+    },
+    filterRequest(bytes, { client, target }) {
+      if (!unanswered.has(client)) trips++
+      unanswered.add(client)
+      if (wanted !== undefined && bytes.includes(wanted.text)) {
+        held.set(client, [])
+        const deliver = (mode?: string): Promise<void> =>
+          new Promise((resolve) => {
+            target.on('data', (response: Buffer) => response.includes(idle) && resolve())
+            target.write(Buffer.concat(held.get(client)!))
+            if (mode !== undefined) muted.add(client)
+ else if (!client.destroyed) held.delete(client)
+          })
+        // The driver may send the rest of its pipeline in this turn of the event loop.
+        setImmediate(wanted.resolve, { disconnect: () => client.destroy(), deliver })
+        wanted = undefined
+      }
+      return held.get(client)?.push(bytes) ? undefined : bytes
+    },
+    filterResponse(bytes, { client }) {
+      unanswered.delete(client)
+      return muted.has(client) ? undefined : bytes
+    },
+  })
+  return {
+    port: relay.port,
+    countTrips: () => trips,
+    /** Holds back the next statement that has this parameter. */
+    hold: (text: string) => new Promise<HeldWrite>((resolve) => (wanted = { text, resolve })),
+  }
+}

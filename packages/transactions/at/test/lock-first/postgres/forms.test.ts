@@ -1,0 +1,196 @@
+/** Which statements take the global lock first, and that nobody can tell from their results or logs. */
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { runWithXid } from '@settee/tx'
+import fc from 'fast-check'
+import { types, userTypesSql } from '../../support/postgres/type-samples.ts'
+import { accounts, add, drivers, missed, useDatabase, type Fixture } from './fixture.ts'
+
+const uuid = 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'
+const schema = `${accounts}; ${userTypesSql} CREATE SCHEMA other;
+  CREATE TABLE other."Line" (n bigint, "Order" uuid, v int DEFAULT 7, m mood, at timestamptz,
+    twice int GENERATED ALWAYS AS (v * 2) STORED, PRIMARY KEY ("Order", n));
+  INSERT INTO other."Line" VALUES (9007199254740993, '${uuid}', 1);
+  CREATE TABLE member (name varchar(5) PRIMARY KEY, mail text UNIQUE, v int, tags text[]);
+  INSERT INTO member VALUES ('é,;', 'a', 1), ('', 'b', 1);
+  CREATE TABLE post (id int PRIMARY KEY, author text REFERENCES member ON DELETE CASCADE, v int);
+  INSERT INTO post VALUES (0, '', 1), (-1, '', 1); CREATE TABLE tag (name varchar(2) PRIMARY KEY)`
+
+type Case = readonly [text: string, ...values: unknown[]]
+
+const keyed: readonly Case[] = [
+  [add, 5, 1],
+  ['UPDATE account a SET (money, note) = ($2, DEFAULT) WHERE $1 = a.id RETURNING *, id * 2', 1, 3],
+  ['/* é */ UPDATE ONLY account SET money = abs(-1) -- x\nWHERE id = 2 AND money > 0 -- y\n;'],
+  // Prisma, Drizzle, Knex, TypeORM and Sequelize
+  [
+    'UPDATE "public"."account" SET "money" = ("public"."account"."money" - $1) WHERE ("public"."account"."id" = $2 AND 1=1) RETURNING "public"."account"."id", "public"."account"."money"',
+    ...['1', '1'],
+  ],
+  ['update "account" set "money" = "account"."money" - $1 where "account"."id" = $2', 1, 1],
+  ['update "account" set "money" = "money" + $1 where "id" = $2 returning *', 1, 1],
+  ['UPDATE "account" SET "note" = $1 WHERE "id" IN ($2) RETURNING "note"', 'x', 1],
+  [`UPDATE "account" SET "money"="money"+ 1 WHERE "id" = '1' RETURNING *`],
+  [
+    'UPDATE other."Line" SET m = CAST($1::text AS mood), v = 4 WHERE "Order" = $2::uuid AND n = $3',
+    ...['sad', uuid.toUpperCase(), 9007199254740993n],
+  ],
+  ['UPDATE member SET v = 2 WHERE name = $1', 'é,;'],
+  ["UPDATE member SET v = 2 WHERE name = ''"],
+  ['UPDATE post SET v = 2 WHERE id = 0'],
+  ['UPDATE post SET v = 2 WHERE id = -1'],
+  ['INSERT INTO account VALUES ($1, $2)', 99, 1],
+  ["INSERT INTO account AS a (note, id) VALUES (concat('a', 'b'), 99) RETURNING a.*"],
+  [
+    `insert into other."Line" ("Order", v, n, m, at) values ($1, default, $2, 'sad', NULL) returning *`,
+    ...[uuid, 1],
+  ],
+  ['DELETE FROM account WHERE id = $1 RETURNING *', 1],
+  [`DELETE FROM other."Line" WHERE n = 9007199254740993 AND "Order" = '${uuid}'`],
+]
+
+const others: readonly Case[] = [
+  ['UPDATE account SET money = 1 WHERE id = 1 OR id = 2'],
+  ['UPDATE account SET money = 1 WHERE id IN (1, 2)'],
+  ['UPDATE account SET money = 1 WHERE id NOT IN (1)'],
+  ['UPDATE account SET money = 1 WHERE NOT id = 1'],
+  ['UPDATE account SET money = 1 WHERE id IS DISTINCT FROM 1'],
+  ['UPDATE account SET money = 1 WHERE id = 1::float8'],
+  ['UPDATE account SET money = 1 WHERE id = $1', ' 01'],
+  ['UPDATE account SET money = 1 WHERE id = 1 AND pg_try_advisory_xact_lock(1)'],
+  ['UPDATE account SET money = (SELECT max(v) FROM post) WHERE id = 1'],
+  ['UPDATE account SET id = 1, money = 2 WHERE id = 1'],
+  ['UPDATE other."Line" SET v = 2 WHERE "Order" = $1', uuid],
+  ["UPDATE member SET mail = 'c' WHERE name = ''"],
+  ["UPDATE member SET tags = '{a}' WHERE name = ''"],
+  ['UPDATE post SET author = NULL WHERE id = 0'],
+  ["DELETE FROM member WHERE name = ''"],
+  ["INSERT INTO post VALUES (5, '')"],
+  ['INSERT INTO account VALUES (98), (99)'],
+  ['INSERT INTO account VALUES (99, DEFAULT, 5)'],
+  ['INSERT INTO account VALUES (99) ON CONFLICT DO NOTHING'],
+]
+
+/** Everything that the application, the coordinator and the database get from a statement. */
+function observe(f: Fixture, [text, ...values]: Case, isOffered: boolean) {
+  const { port } = f.tx.resources
+  return f.undo(async () => {
+    const { registerBranch } = port
+    let branch: unknown
+    port.registerBranch = (one) => {
+      branch = [one.lockKeys, one.statement, one.isExtended, typeof one.stamp]
+      return registerBranch(one)
+    }
+    // The process that calls tx.begin does not hold the commit.
+    const xid = isOffered ? f.tx.currentXid()! : await f.tx.begin({ name: 'ordinary' })
+    const result = await runWithXid(xid, () => f.query(text, values))
+    port.registerBranch = registerBranch
+    const { rows: logs } = await f.plain.query(
+      `SELECT context, replace(replace(convert_from(rollback_info, 'UTF8'), xid, ''),
+        '"branchId":' || branch_id, '') FROM undo_log WHERE xid = $1`,
+      [xid],
+    )
+    if (!isOffered) await f.tx.rollback(xid)
+    const { command, count, rowCount, oid, fields, columns, statement, rows = [...result] } = result
+    return { command, count, rowCount, oid, fields, columns, statement, rows, logs, branch }
+  })
+}
+
+async function compare(f: Fixture, one: Case, steps = ['lock first']): Promise<void> {
+  const expected = await observe(f, one, false)
+  assert.deepEqual(f.steps, ['ordinary'])
+  assert.deepEqual(await observe(f, one, true), expected)
+  assert.deepEqual(f.steps, steps, one[0])
+}
+
+describe('statements that lock first on PostgreSQL', () => {
+  const open = useDatabase()
+
+  for (const driver of drivers) {
+    test(`${driver}: the result, lock and undo log equal those of the ordinary path`, async (t) => {
+      const f = await open(t, { driver, schema })
+      for (const one of keyed) await compare(f, one)
+      await compare(f, ['INSERT INTO tag VALUES ($1)', 'ab  '], missed)
+    })
+
+    test(`${driver}: errors are those of the ordinary path`, async (t) => {
+      const f = await open(t, { driver })
+      for (const [text, ...values] of [
+        [add, -101, 1],
+        [add, 'many', 2],
+        [add, 1, 2 ** 40],
+        ['UPDATE account SET money = gold WHERE id = 3'],
+        ['INSERT INTO account VALUES ($1)', 4],
+      ] as Case[]) {
+        const fail = () =>
+          f.query(text, values).then(assert.fail, (error) => ({ ...error, text: error.message }))
+        const expected = await f.tx.globalLock(fail)
+        assert.deepEqual(await f.undo(fail), expected)
+        assert.deepEqual(f.steps, ['lock first', 'withdrawal'])
+      }
+    })
+  }
+
+  test('a tagged template of postgres.js locks first', async (t) => {
+    const f = await open(t, { driver: 'postgres.js' })
+    const rows = await f.undo(
+      async () => f.sql`UPDATE account SET ${f.sql({ money: 5 })} WHERE id = ${1n} RETURNING money`,
+    )
+    assert.deepEqual([[...rows], f.steps, await f.money()], [[{ money: 5 }], ['lock first'], 100])
+  })
+
+  test('other statements take the ordinary path', async (t) => {
+    const f = await open(t, { schema })
+    for (const [text, ...values] of others) {
+      await f.undo(() => f.query(text, values))
+      assert.deepEqual(f.steps, ['ordinary'], text)
+    }
+  })
+
+  test('the log of every type equals that of the ordinary path', async (t) => {
+    const covered = types.filter(([type, value]) => !/\[]|BC|294276/.test(type + value))
+    const list = (format: (sample: string[], i: number) => string) => covered.map(format).join()
+    const f = await open(t, {
+      schema: `${userTypesSql} CREATE TABLE every (id int PRIMARY KEY, ${list(([type], i) => `c${i} ${type}`)});
+        INSERT INTO every VALUES (1, ${list(([, value]) => value!)}); INSERT INTO every VALUES (2)`,
+    })
+    await f.query("SET TimeZone = 'Asia/Kathmandu'; SET bytea_output = escape")
+    const set = list(([type, , other], i) => `c${i} = ${type === 'uuid' ? 'NULL' : other}`)
+    for (const id of [1, 2]) {
+      await compare(f, [`UPDATE every SET ${set} WHERE id = $1`, id])
+      await compare(f, ['DELETE FROM every WHERE id = $1', id])
+    }
+  })
+
+  test('the log of random values equals that of the ordinary path', async (t) => {
+    const f = await open(t, {
+      schema: `CREATE TABLE v (id int PRIMARY KEY, a text, b int8, c numeric, d float8, e float4,
+        f bytea, g date, h timestamp, i timestamptz, "j\\""'" json)`,
+    })
+    await f.query("SET TimeZone = 'America/St_Johns'")
+    const range = { min: new Date('0002-01-02'), max: new Date('9999-12-31'), noInvalidDate: true }
+    const time = fc
+      .tuple(fc.date(range), fc.nat(999))
+      .map(([date, micros]) => date.toISOString().replace('Z', `${micros}Z`))
+    const text = fc.oneof(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary-ascii' }))
+    const columns = [
+      text.map((one) => one.replaceAll('\0', '')),
+      fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),
+      ...[fc.double(), fc.double(), fc.float()],
+      fc.uint8Array({ maxLength: 200, size: 'max' }).map((bytes) => Buffer.from(bytes)),
+      ...[time, time, time, fc.json()],
+    ]
+    const insert = `INSERT INTO v VALUES (1, ${columns.map((_, i) => `$${i + 1}`).join()})`
+    const rows = fc.tuple(...columns.map((column) => fc.option(column)))
+    const property = fc.asyncProperty(rows, (row) => compare(f, [insert, ...row]))
+    await fc.assert(property, { seed: 1, numRuns: 40, endOnFailure: true })
+    await compare(f, ['INSERT INTO v (id, g) VALUES (1, $1)', '0044-03-15 BC'], missed)
+  })
+
+  test('maxUndoLength holds', async (t) => {
+    const f = await open(t, { maxUndoLength: 5000 })
+    const write = () => f.query('UPDATE account SET note = $1 WHERE id = 1', ['😀'.repeat(2000)])
+    await assert.rejects(f.undo(write), { code: 'SETTEE_TX_UNSUPPORTED_SQL' })
+    assert.deepEqual(f.steps, missed)
+  })
+})
