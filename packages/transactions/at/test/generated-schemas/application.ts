@@ -7,9 +7,10 @@ import { createTx, type Tx } from '@settee/tx'
 import { createTxServer } from '@settee/tx/internal/server'
 import type { Database, Pool } from './database.ts'
 import { countOrphans } from './dump.ts'
+import { trackTransactions, type OpenTransactions } from './open-transactions.ts'
 import type { Schema } from './schema.ts'
 
-export interface Application extends AsyncDisposable {
+export interface Application extends AsyncDisposable, Omit<OpenTransactions, 'close'> {
   readonly database: Database
   readonly schema: Schema
   readonly tx: Tx
@@ -36,9 +37,11 @@ export async function startApplication(database: Database, schema: Schema): Prom
   await coordinator.start()
   const tx = createTx({ applicationId: 'generated', address: coordinator.address, log })
   const { state } = coordinator
+  const transactions = trackTransactions(tx)
   const pools: Pool[] = []
   let needsOperator = false
   return {
+    ...transactions,
     database,
     schema,
     tx,
@@ -72,6 +75,7 @@ export async function startApplication(database: Database, schema: Schema): Prom
       assert.ok((await countOrphans(database.plain, schema)) === 0, 'a row has lost its parent')
     },
     async [Symbol.asyncDispose]() {
+      await transactions.close()
       await tx.close()
       await Promise.all(pools.map((pool) => pool.end()))
       await coordinator.stop()

@@ -29,7 +29,7 @@ const undoneOn: Record<Dialect, readonly string[]> = {
   postgres: [
     ['partial index', 'expression index', 'equal nulls index', 'exclusion index'],
     ['deferred constraint', 'audit trigger', 'counter trigger', 'no key', 'update of a key'],
-    ['view', 'function', 'procedure'],
+    ['view', 'function', 'procedure', 'lock first'],
   ].flat(),
   mysql: ['prefix index', 'expression index'],
   mariadb: ['prefix index'],
@@ -94,6 +94,6 @@ function ignoreLocks({ tx }: Application): void {
   tx.resources.port.isLockable = () => Promise.resolve(true)
 }
 
-function keepChanges({ tx }: Application): void {
-  tx.rollback = (xid) => tx.commit(xid).then(() => ({ xid, status: 'finished' }))
+function keepChanges({ tx, commit }: Application): void {
+  tx.rollback = (xid) => commit(xid).then(() => ({ xid, status: 'finished' }))
 }

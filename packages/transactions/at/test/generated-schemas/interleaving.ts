@@ -29,6 +29,7 @@ export type Count = (event: string) => void
 interface Branch {
   readonly statements: readonly Statement[]
   readonly difference: Difference
+  readonly hasLockedFirst: boolean
 }
 
 export function* generateSteps(
@@ -72,12 +73,14 @@ export class Interleaving {
 
   async #write(writer: string, statements: readonly Statement[]): Promise<string> {
     if (writer !== 'outside' && !this.#open.has(writer)) {
-      const xid = await this.#application.tx.begin({ name: writer, timeoutMs: 600_000 })
+      const xid = await this.#application.begin(writer)
       this.#open.set(writer, { xid, branches: [] })
     }
     const transaction = this.#open.get(writer)
     const [expected, expectedDump] = await this.#runWithoutSettee(statements)
     const work = (): Promise<Outcome> => runLocally(this.#pool, statements)
+    const { lockedFirst } = this.#application
+    const earlierCount = lockedFirst.size
     const outcome = await (transaction === undefined ? work() : runWithXid(transaction.xid, work))
     const difference = await this.#readChanges()
     if (outcome.kind === 'lock conflict') {
@@ -90,7 +93,7 @@ export class Interleaving {
     }
     if (outcome.kind === 'done') {
       checkEmpty(compareDumps(expectedDump, this.dump), 'the rows differ from those without Settee')
-      transaction?.branches.push({ statements, difference })
+      transaction?.branches.push({ statements, difference, hasLockedFirst: lockedFirst.size > earlierCount })
     } else {
       checkEmpty(difference, 'a failed local transaction has changed rows')
     }
@@ -129,7 +132,7 @@ export class Interleaving {
     this.#open.delete(writer)
     const { xid, branches } = transaction
     if (decision === 'commit') {
-      await this.#application.tx.commit(xid)
+      await this.#application.commit(xid)
       checkEmpty(await this.#readChanges(), 'a commit has changed rows')
     } else {
       await this.#application.rollBack(xid)
@@ -148,7 +151,7 @@ export class Interleaving {
   }
 
   /** Counts only what has really changed rows. */
-  #countUndone({ statements, difference }: Branch): void {
+  #countUndone({ statements, difference, hasLockedFirst }: Branch): void {
     const { tables, login } = this.#application.schema
     const changed = tables.filter(({ name }) =>
       difference.keys().some((row) => row.startsWith(name)),
@@ -156,6 +159,7 @@ export class Interleaving {
     if (changed.length === 0) return
     const features = new Set([login, ...changed.flatMap(listFeatures)])
     features.add(statements.length > 1 ? 'several statements' : statements[0]!.kind)
+    if (hasLockedFirst) features.add('lock first')
     for (const table of changed)
       for (const name of findCascade(table, statements)) features.add(name)
     for (const feature of features) this.#count(`undone: ${feature}`)

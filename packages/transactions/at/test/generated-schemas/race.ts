@@ -41,12 +41,12 @@ export async function runRace(
       }
     }
     if (writer === 'outside') return work()
-    const xid = await tx.begin({ name: writer, timeoutMs: 600_000 })
+    const xid = await application.begin(writer)
     await runWithXid(xid, work)
     if (undone.includes(writer)) {
       onStep({ writer, action: 'rollback' }, (await tx.rollback(xid)).status)
     } else {
-      await tx.commit(xid)
+      await application.commit(xid)
       onStep({ writer, action: 'commit' }, 'done')
     }
   }
