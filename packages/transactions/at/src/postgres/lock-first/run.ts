@@ -29,6 +29,7 @@ const settings = {
     "SELECT WHERE pg_catalog.concat(pg_catalog.set_config('lock_timeout', '20', true), " +
     "pg_catalog.set_config('enable_seqscan', 'off', true), " +
     "pg_catalog.set_config('row_security', 'off', true)) IS NULL",
+  prepare: true,
 }
 
 const cancelledState = '57014'
@@ -41,9 +42,11 @@ export async function runLockFirst(
   client: PgClient,
   xid: string,
   plan: WritePlan,
-  { values = [] }: PgQuery,
+  query: PgQuery,
 ): Promise<PgResult | undefined> {
   const { tables, undoTable } = environment
+  const values = query.values ?? []
+  if (client.queryAfter === undefined && client.queryAtomically === undefined) return undefined
   if (values.length !== plan.keyed!.parameterCount) return undefined
   const table = await tables.byName(client, referenceOf(plan.relation))
   const undoTableSql = await undoTable.find(client)
@@ -68,6 +71,7 @@ export async function runLockFirst(
           values: [...values, xid, String(branchId), ...key],
           rowMode: 'array',
           types: rawText,
+          prepare: true,
         })
         return result.rowCount === 0 ? undefined : restoreResult(plan, result)
       } catch (error) {
@@ -83,13 +87,8 @@ export async function runLockFirst(
   })
 }
 
-async function queryWithSettings(client: PgClient, query: PgQuery): Promise<PgResult> {
-  if (client.queryAfter !== undefined) return client.queryAfter(settings, query)
-  const queries = [{ text: 'BEGIN' }, settings, query, { text: 'COMMIT' }]
-  const [, , change, commit] = await Promise.allSettled(queries.map((one) => client.query(one)))
-  if (change!.status === 'rejected') throw change!.reason
-  if (commit!.status === 'rejected') throw commit!.reason
-  return change!.value
+function queryWithSettings(client: PgClient, query: PgQuery): Promise<PgResult> {
+  return client.queryAfter?.(settings, query) ?? client.queryAtomically!([settings, query])
 }
 
 function restoreResult({ verb }: WritePlan, result: PgResult): PgResult {
