@@ -93,7 +93,11 @@ export class Interleaving {
     }
     if (outcome.kind === 'done') {
       checkEmpty(compareDumps(expectedDump, this.dump), 'the rows differ from those without Settee')
-      transaction?.branches.push({ statements, difference, hasLockedFirst: lockedFirst.size > earlierCount })
+      transaction?.branches.push({
+        statements,
+        difference,
+        hasLockedFirst: lockedFirst.size > earlierCount,
+      })
     } else {
       checkEmpty(difference, 'a failed local transaction has changed rows')
     }

@@ -59,7 +59,8 @@ function readInsert(
   keyword: Token,
   end: number,
 ): Pick<KeyedForm, 'body' | 'condition' | 'constants'> | undefined {
-  const [row] = (selectStmt && 'SelectStmt' in selectStmt && selectStmt.SelectStmt.valuesLists) || []
+  const [row] =
+    (selectStmt && 'SelectStmt' in selectStmt && selectStmt.SelectStmt.valuesLists) || []
   const outer = sql.tokens.filter(({ start, depth }) => depth === 0 && start < end)
   const [open, close, ...rest] = outer.slice(outer.indexOf(keyword) + 1)
   if (!row || !('List' in row) || rest.length > 0 || override !== 'OVERRIDING_NOT_SET')

@@ -102,7 +102,12 @@ export function readKey({ key }: KeyedStatement, values: readonly unknown[]): st
   for (const { constant, read } of key) {
     let value = 'literal' in constant ? constant.literal : values[constant.parameter - 1]
     // postgres.js wraps each parameter with its type.
-    if (value instanceof Object && 'type' in value && 'value' in value && exactTypes.has(value.type))
+    if (
+      value instanceof Object &&
+      'type' in value &&
+      'value' in value &&
+      exactTypes.has(value.type)
+    )
       value = value.value
     if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'bigint')
       return undefined

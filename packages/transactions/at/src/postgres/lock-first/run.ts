@@ -71,7 +71,8 @@ export async function runLockFirst(
           values: [...values, xid, String(branchId), ...key],
           rowMode: 'array',
           types: rawText,
-          prepare: true,
+          // A prepared statement evaluates a literal such as 'now' only once.
+          prepare: !/'|\$\D/.test(query.text),
         })
         return result.rowCount === 0 ? undefined : restoreResult(plan, result)
       } catch (error) {

@@ -102,7 +102,7 @@ function changeSql(parts: StatementParts): string {
  */
 function mayWriteSql({ plan, form, table, undoTable }: StatementParts): string {
   return nullIfLossySql(
-    `${oidSql(referenceOf(plan.relation))} = ${oidSql(table.sql)} AND ` +
+    `pg_catalog.to_regclass(${quoteLiteral(referenceOf(plan.relation))}) = ${oidSql(table.sql)} AND ` +
       "pg_catalog.current_setting('role') = 'none' AND " +
       "pg_catalog.current_setting('transaction_isolation') = 'read committed' AND " +
       `NOT EXISTS (SELECT FROM ${undoTable} u WHERE u.xid = ${xidSql(form)} ` +
@@ -148,7 +148,10 @@ function logSql(
   { plan, form, table, recorded }: StatementParts,
 ): string {
   const sqlType = plan.verb as LogShape['sqlType']
-  const texts = createLogTemplate({ sqlType, tableName: table.name, fields: recorded }, undoNamespace)
+  const texts = createLogTemplate(
+    { sqlType, tableName: table.name, fields: recorded },
+    undoNamespace,
+  )
   const values = [
     `pg_catalog.to_json(${xidSql(form)})::pg_catalog.text`,
     `${branchIdSql(form)}::pg_catalog.text`,

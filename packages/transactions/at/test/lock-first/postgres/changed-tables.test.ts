@@ -20,13 +20,25 @@ const changes: Record<string, [change: string, text: string, before?: unknown, a
   'an added column in the result': [`${alter} ADD x int`, `${add} RETURNING *`],
   'a dropped column': [`${alter} DROP note`, remove],
   'a renamed column': [`${alter} RENAME note TO x`, `${add} RETURNING *`],
-  'swapped names': [`${alter} RENAME note TO x; ${alter} RENAME memo TO note; ${alter} RENAME x TO memo`, remove],
+  'swapped names': [
+    `${alter} RENAME note TO x; ${alter} RENAME memo TO note; ${alter} RENAME x TO memo`,
+    remove,
+  ],
   'a wider type': [`${alter} ALTER money TYPE numeric`, add, 1, '0.5'],
   'a new type without a rewrite': [`${alter} ALTER at TYPE timestamptz`, setTime, time, time],
-  'a new trigger': ['CREATE TRIGGER t BEFORE UPDATE ON account FOR EACH ROW EXECUTE FUNCTION mark()', add],
-  'a new cascade': ['ALTER TABLE child ADD FOREIGN KEY (id) REFERENCES account ON DELETE CASCADE', remove],
+  'a new trigger': [
+    'CREATE TRIGGER t BEFORE UPDATE ON account FOR EACH ROW EXECUTE FUNCTION mark()',
+    add,
+  ],
+  'a new cascade': [
+    'ALTER TABLE child ADD FOREIGN KEY (id) REFERENCES account ON DELETE CASCADE',
+    remove,
+  ],
   'row-level security': [`${alter} ENABLE ROW LEVEL SECURITY`, add],
-  'a recreated table': ['DROP TABLE account; CREATE TABLE account (money int, id int PRIMARY KEY); INSERT INTO account VALUES (3, 1)', add],
+  'a recreated table': [
+    'DROP TABLE account; CREATE TABLE account (money int, id int PRIMARY KEY); INSERT INTO account VALUES (3, 1)',
+    add,
+  ],
   'another search_path': ['SET search_path = other', add],
   'a role': ["SELECT set_config('role', session_user, false)", add],
   'another isolation level': ['SET default_transaction_isolation = serializable', add],
@@ -62,7 +74,10 @@ describe('lock first on a PostgreSQL table that has changed', () => {
         await f.plain.query(text, [after, 1])
         const expected = await dump(f)
         await f.plain.query('ROLLBACK')
-        assert.deepEqual(await f.undo(() => f.query(text, [after, 1]).then(() => dump(f))), expected)
+        assert.deepEqual(
+          await f.undo(() => f.query(text, [after, 1]).then(() => dump(f))),
+          expected,
+        )
         assert.deepEqual([f.steps, await dump(f)], [missed, earlier])
         if (!/column|names|type/.test(name)) return
         await f.undo(() => f.query(text, [after, 20]))
@@ -76,14 +91,20 @@ describe('lock first on a PostgreSQL table that has changed', () => {
     await prepare(f, add, 1)
     await f.query('CREATE TRIGGER t AFTER UPDATE ON account EXECUTE FUNCTION purge()')
     const earlier = await dump(f)
-    await assert.rejects(f.undo(() => f.query(add, [1, 99])), { code: 'SETTEE_TX_UNSUPPORTED_SQL' })
+    await assert.rejects(
+      f.undo(() => f.query(add, [1, 99])),
+      { code: 'SETTEE_TX_UNSUPPORTED_SQL' },
+    )
     assert.deepEqual(await dump(f), earlier)
   })
 
   test('a session that prints lossy values is refused', async (t) => {
     const f = await open(t)
     await f.query('SET extra_float_digits = 0')
-    await assert.rejects(f.undo(() => f.query(add, [1, 1])), { code: 'SETTEE_TX_UNSUPPORTED_SQL' })
+    await assert.rejects(
+      f.undo(() => f.query(add, [1, 1])),
+      { code: 'SETTEE_TX_UNSUPPORTED_SQL' },
+    )
   })
 
   test("the literal 'now' is evaluated at each execution", async (t) => {

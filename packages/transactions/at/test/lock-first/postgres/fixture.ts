@@ -150,7 +150,7 @@ async function startWire(t: TestContext, port: number) {
             target.on('data', (response: Buffer) => response.includes(idle) && resolve())
             target.write(Buffer.concat(held.get(client)!))
             if (mode !== undefined) muted.add(client)
- else if (!client.destroyed) held.delete(client)
+            else if (!client.destroyed) held.delete(client)
           })
         // The driver may send the rest of its pipeline in this turn of the event loop.
         setImmediate(wanted.resolve, { disconnect: () => client.destroy(), deliver })

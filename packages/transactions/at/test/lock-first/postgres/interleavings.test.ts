@@ -52,7 +52,13 @@ describe('interleavings of lock first on PostgreSQL', () => {
   for (const driver of drivers) {
     for (const [lock, holder, statement, id, money] of [
       ['row', 'UPDATE account SET money = 5 WHERE id = 1', add, 1, 6],
-      ['new key', 'INSERT INTO account VALUES (99, 5)', 'INSERT INTO account VALUES ($2, $1)', 99, 5],
+      [
+        'new key',
+        'INSERT INTO account VALUES (99, 5)',
+        'INSERT INTO account VALUES ($2, $1)',
+        99,
+        5,
+      ],
     ] as const) {
       test(`${driver}: a local transaction that holds the ${lock} can still commit`, async (t) => {
         const f = await open(t, { driver })
@@ -92,7 +98,8 @@ describe('interleavings of lock first on PostgreSQL', () => {
     const f = await open(t, { lockWaitMs: 0 })
     await lockInOtherTransaction(f, 1)
     await f.undo(async () => {
-      for (const id of [1, 2]) assert.equal((await f.query(`${add} AND false`, [1, id])).rowCount, 0)
+      for (const id of [1, 2])
+        assert.equal((await f.query(`${add} AND false`, [1, id])).rowCount, 0)
       await lockInOtherTransaction(f, 2)
     })
     assert.deepEqual(f.steps, ['lock first', 'lock first', 'withdrawal', 'ordinary'])
@@ -142,7 +149,10 @@ describe('interleavings of lock first on PostgreSQL', () => {
       await f.query(add, [1, 1])
       await f.query('BEGIN; UPDATE account SET money = 0 WHERE id = 2; COMMIT')
     }
-    await assert.rejects(f.undo(() => retryOnLockConflict(work)), { code: 'SETTEE_TX_LOCK_CONFLICT' })
+    await assert.rejects(
+      f.undo(() => retryOnLockConflict(work)),
+      { code: 'SETTEE_TX_LOCK_CONFLICT' },
+    )
     assert.deepEqual(f.steps, ['lock first', 'ordinary'])
   })
 })

@@ -23,7 +23,9 @@ function runWithFault(f: Fixture, fault: (write: HeldWrite) => unknown): Promise
 }
 
 function waitForCleanUp({ plain }: Fixture): Promise<unknown> {
-  return until(async () => !(await plain.query('SELECT FROM undo_log WHERE log_status = 0')).rowCount)
+  return until(
+    async () => !(await plain.query('SELECT FROM undo_log WHERE log_status = 0')).rowCount,
+  )
 }
 
 describe('failures of lock first on PostgreSQL', () => {
@@ -89,11 +91,18 @@ describe('failures of lock first on PostgreSQL', () => {
     const runs: Promise<unknown>[] = []
     const expected: number[] = []
     for (const isWriting of [false, true]) {
-      for (const [text, isCommitted] of [[add, true], [add, false], [`${add} AND false`, true]] as const) {
+      for (const [text, isCommitted] of [
+        [add, true],
+        [add, false],
+        [`${add} AND false`, true],
+      ] as const) {
         const id = expected.push(text === add && isCommitted ? 101 : 100)
         const reached = Promise.withResolvers<void>()
         const pause = (): Promise<void> => (reached.resolve(), restarted.promise)
-        const pool = at(f.tx, new pg.Pool({ connectionString: f.url }).on('error', () => {}))
+        const pool = at(
+          f.tx,
+          new pg.Pool({ connectionString: f.url }).on('error', () => {}),
+        )
         onCleanUp(t, () => pool.end())
         if (isWriting) f.afterNextLock(pause)
         const work = () => pool.query(text, [1, id]).then(pause)
@@ -104,12 +113,12 @@ describe('failures of lock first on PostgreSQL', () => {
     await first.kill()
     await forkNode(t, [program, 'coordinator', folder, address.split(':')[1]!]).nextMessage()
     const xid = await f.tx.begin({ name: 'other' })
-    const isFree = (id: number) => runWithXid(xid, () => f.query(add, [0, id]).then(Boolean, () => false))
+    const isFree = (id: number) =>
+      runWithXid(xid, () => f.query(add, [0, id]).then(Boolean, () => false))
     for (const id of [3, 1, 2, 4, 5, 6]) assert.equal(await isFree(id), id === 3)
     restarted.resolve()
     await Promise.all([...runs, f.tx.commit(xid)])
-    for (const [i, money] of expected.entries())
-      assert.equal(await f.money(i + 1), money)
+    for (const [i, money] of expected.entries()) assert.equal(await f.money(i + 1), money)
     await waitForCleanUp(f)
   })
 })
