@@ -33,6 +33,7 @@ export interface SqliteResourceOptions extends Omit<
   | 'preparedStatements'
   | 'lockWaitWithRowLocksMs'
   | 'maxRows'
+  | 'lockFirst'
   | 'tableTtlMs'
   | 'rollbackLockTimeoutMs'
   | 'phaseTwoTimeoutMs'

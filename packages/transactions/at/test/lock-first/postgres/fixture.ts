@@ -83,10 +83,10 @@ async function createFixture(t: TestContext, server: SharedServer, options: Opti
   }
 }
 
-async function startCoordinator(t: TestContext): Promise<string> {
+export async function startCoordinator(t: TestContext, cleanUpPeriodMs = 0): Promise<string> {
   const coordinator = createTxServer({
     port: 0,
-    phaseTwo: { cleanUpPeriodMs: 0 },
+    phaseTwo: { cleanUpPeriodMs },
     journal: createMemoryJournal(),
     onFailed: assert.ifError,
     log,
@@ -126,14 +126,12 @@ export interface HeldWrite {
   deliver(mode?: 'no response'): Promise<void>
 }
 
-/** A relay to the database, which counts round trips and can hold back a statement. */
+/** A relay to the database, which can hold back a statement. */
 async function startWire(t: TestContext, port: number) {
   const idle = Buffer.from('Z\0\0\0\u0005I')
   let wanted: { text: string; resolve(write: HeldWrite): void } | undefined
   const held = new Map<object, Buffer[]>()
-  const unanswered = new Set<object>()
   const muted = new Set<object>()
-  let trips = 0
   const relay = await startRelay(t, port, {
     endDelayMs: Infinity,
     onConnection({ client, target }) {
@@ -141,8 +139,6 @@ async function startWire(t: TestContext, port: number) {
       target.on('close', () => client.destroySoon())
     },
     filterRequest(bytes, { client, target }) {
-      if (!unanswered.has(client)) trips++
-      unanswered.add(client)
       if (wanted !== undefined && bytes.includes(wanted.text)) {
         held.set(client, [])
         const deliver = (mode?: string): Promise<void> =>
@@ -159,13 +155,11 @@ async function startWire(t: TestContext, port: number) {
       return held.get(client)?.push(bytes) ? undefined : bytes
     },
     filterResponse(bytes, { client }) {
-      unanswered.delete(client)
       return muted.has(client) ? undefined : bytes
     },
   })
   return {
     port: relay.port,
-    countTrips: () => trips,
     /** Holds back the next statement that has this parameter. */
     hold: (text: string) => new Promise<HeldWrite>((resolve) => (wanted = { text, resolve })),
   }

@@ -1,10 +1,23 @@
 /** Which statements take the global lock first, and that nobody can tell from their results or logs. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { at } from '@settee/at/postgres'
+import { onCleanUp } from '@settee/test-support/owner'
+import { startRelay, type RelayOptions } from '@settee/test-support/relay'
+import { until } from '@settee/test-support/until'
 import { runWithXid } from '@settee/tx'
 import fc from 'fast-check'
+import pg from 'pg'
 import { types, userTypesSql } from '../../support/postgres/type-samples.ts'
-import { accounts, add, drivers, missed, useDatabase, type Fixture } from './fixture.ts'
+import {
+  accounts,
+  add,
+  drivers,
+  missed,
+  startCoordinator,
+  useDatabase,
+  type Fixture,
+} from './fixture.ts'
 
 const uuid = 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'
 const schema = `${accounts}; ${userTypesSql} CREATE SCHEMA other;
@@ -130,6 +143,36 @@ describe('statements that lock first on PostgreSQL', () => {
       }
     })
   }
+
+  test('a transaction with one UPDATE takes three round trips in series', async (t) => {
+    let [trips, hasResponse] = [0, true]
+    const counter: RelayOptions = {
+      filterRequest(bytes) {
+        if (hasResponse) trips++
+        hasResponse = false
+        return bytes
+      },
+      filterResponse(bytes) {
+        hasResponse = true
+        return bytes
+      },
+    }
+    const { address } = await startRelay(t, await startCoordinator(t, 1000), counter)
+    const { tx, url, wire } = await open(t, { address })
+    const { port } = await startRelay(t, wire.port, counter)
+    const connectionString = Object.assign(new URL(url), { port }).href
+    const pool = at(
+      tx,
+      new pg.Pool({ connectionString }).on('error', () => {}),
+    )
+    onCleanUp(t, () => pool.end())
+    // The first transactions and the deletion of undo logs can only add to the count.
+    await until(async () => {
+      ;[trips, hasResponse] = [0, true]
+      await tx.run({ name: 'counted' }, () => pool.query(add, [1, 1]))
+      return trips === 3
+    })
+  })
 
   test('a tagged template of postgres.js locks first', async (t) => {
     const f = await open(t, { driver: 'postgres.js' })
