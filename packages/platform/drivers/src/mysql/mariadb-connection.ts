@@ -172,7 +172,7 @@ export class MariadbInterception {
         try {
           return await this.#callBypassed(method, parameters)
         } finally {
-          this.session.forgetState()
+          this.session.noteReset()
           this.#atConnection?.reset()
         }
       }

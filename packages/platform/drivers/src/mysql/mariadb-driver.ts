@@ -71,7 +71,8 @@ export interface MariadbConnection extends EventEmitter {
   /** `status` has the status bits of the server's last response. */
   readonly info: {
     readonly status: number | null
-    readonly serverVersion?: { readonly mariaDb: boolean }
+    readonly serverVersion?: { readonly mariaDb: boolean; readonly raw?: string }
+    readonly threadId?: number | null
   }
   readonly socket: { ref(): void; unref(): void } | undefined
   addCommand: (command: MariadbCommand, expectsResponse: boolean) => void

@@ -6,7 +6,7 @@ import type {
   MariadbOptions,
   MariadbParameters,
 } from './mariadb-driver.ts'
-import { InternalSession } from './own-statements.ts'
+import { InternalSession, type Handshake } from './own-statements.ts'
 import {
   ServerStatus,
   type MysqlAddress,
@@ -72,6 +72,11 @@ export class MariadbSession extends InternalSession {
       warningCount: warningStatus,
       serverStatus,
     }
+  }
+
+  protected override get handshake(): Handshake {
+    const { threadId, serverVersion } = this.#connection.info
+    return { connectionId: threadId ?? undefined, serverVersion: serverVersion?.raw }
   }
 
   protected override async runText(sql: string): Promise<RawResult> {

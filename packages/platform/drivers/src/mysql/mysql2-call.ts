@@ -24,10 +24,12 @@ import { writeValues } from './sql-literals.ts'
 import {
   ServerStatus,
   type RunOptions,
+  type SessionState,
   type StatementCall,
   type StatementResult,
   type StatementText,
 } from './session.ts'
+import { isJoinable, type InternalStatement } from './statement-batcher.ts'
 
 type Statement = QueryCommand | ExecuteCommand
 type Event = readonly [name: string | symbol, ...args: unknown[]]
@@ -119,6 +121,29 @@ export class Mysql2Call implements StatementCall {
     }
     this.#session.noteStatement(sqlOf(this.#command) ?? '')
     return this.#responseReader.result
+  }
+
+  forBatch({ sql, values }: StatementText, state: SessionState): InternalStatement | undefined {
+    const command = this.#command
+    // A prepared statement gives its values other types than their literals have.
+    if (!isQuery(command) || state.hasNoBackslashEscapes) return undefined
+    if (command._queryOptions.timeout || command._queryOptions.attributes) return undefined
+    const write = (value: unknown): string => this.#session.write(value, state)
+    const text = values.length === 0 ? sql : writeValues(sql, values, state, write)
+    if (!isJoinable(text)) return undefined
+    const originalSql = this.#initialProperties.sql as string
+    return { sql: text, originalSql, onSuccess: (header) => this.#adoptResult(header) }
+  }
+
+  #adoptResult(driverResult: unknown): void {
+    const header = driverResult as { serverStatus: number }
+    header.serverStatus &= ~ServerStatus.MORE_RESULTS
+    this.#runCount++
+    this.#heldEvents = [
+      ['fields', undefined],
+      ['result', header],
+    ]
+    if (this.#onResult !== undefined) this.#outcome = [null, header]
   }
 
   /**

@@ -24,7 +24,12 @@ export interface QueryCommand extends Mysql2Command {
   values?: unknown
   namedPlaceholders?: boolean | undefined
   /** The caller's arguments, before the values were written into the text. */
-  readonly _queryOptions: { readonly sql: string; readonly values?: unknown }
+  readonly _queryOptions: {
+    readonly sql: string
+    readonly values?: unknown
+    readonly timeout?: unknown
+    readonly attributes?: unknown
+  }
   /** Opens the file for LOAD DATA LOCAL INFILE. */
   _streamFactory?: unknown
 }
@@ -91,6 +96,7 @@ export interface Mysql2Config {
   readonly database?: string | undefined
   /** A custom formatter. If it is set, the meaning of the placeholders is unknown. */
   readonly queryFormat?: unknown
+  readonly clientFlags?: number
   /** A connected socket, or a function that creates one. */
   readonly stream?: unknown
 }
@@ -109,6 +115,7 @@ export interface QueryFactory {
 export interface Mysql2Connection extends EventEmitter {
   readonly config: Mysql2Config
   readonly stream: { readonly destroyed: boolean; ref(): void; unref(): void }
+  readonly _handshakePacket?: { readonly connectionId: number; readonly serverVersion: string }
   /** The pool that owns the connection, if any. */
   readonly _pool?: unknown
   addCommand: <Command extends Mysql2Command>(command: Command) => Command
@@ -134,6 +141,12 @@ export interface Mysql2Connection extends EventEmitter {
     values?: unknown
     namedPlaceholders?: boolean | undefined
   }): void
+}
+
+/** The members of a connection with which a command sends its request. */
+export interface PacketWriter {
+  _bumpSequenceId(count: number): void
+  write(bytes: Buffer): void
 }
 
 export interface Mysql2Pool extends EventEmitter {

@@ -10,16 +10,20 @@ import type {
   Mysql2Command,
   Mysql2Connection,
   Mysql2Packet,
+  PacketWriter,
   QueryClass,
   QueryFactory,
 } from './mysql2-driver.ts'
 import type { RawResult, RawValue } from './session.ts'
+import type { JoinedResult } from './statement-batcher.ts'
 
 type InternalQueryClass = new (
   sql: string,
   session: StatusListener,
   resolve: (result: RawResult) => void,
   reject: (error: unknown) => void,
+  /** Receives each result of a text with several statements. */
+  results?: JoinedResult[],
 ) => Mysql2Command
 
 const binaryCharset = 63
@@ -38,6 +42,7 @@ export const internalQueryClassOf = memoize(({ createQuery }: QueryFactory): Int
     readonly #reader: ResponseReader
     readonly #resolve: (result: RawResult) => void
     readonly #resultSets: RawValue[][][] = []
+    readonly #results: JoinedResult[] | undefined
     #columns: readonly ColumnDefinition[] = []
 
     constructor(
@@ -45,6 +50,7 @@ export const internalQueryClassOf = memoize(({ createQuery }: QueryFactory): Int
       session: StatusListener,
       resolve: (result: RawResult) => void,
       reject: (error: unknown) => void,
+      results?: JoinedResult[],
     ) {
       // The driver's row parser is never used, so these options keep it from being compiled.
       super(
@@ -53,6 +59,7 @@ export const internalQueryClassOf = memoize(({ createQuery }: QueryFactory): Int
       )
       this.#reader = new ResponseReader(session)
       this.#resolve = resolve
+      this.#results = results
     }
 
     override execute(packet: Mysql2Packet | undefined, connection: Mysql2Connection): boolean {
@@ -66,21 +73,29 @@ export const internalQueryClassOf = memoize(({ createQuery }: QueryFactory): Int
         this.#columns = value as ColumnDefinition[]
         this.#resultSets.push([])
       }
+      if (name === 'result') this.#results?.push(this.#resultOf([], value))
       return true
     }
 
     override row(packet: Mysql2Packet, connection: Mysql2Connection): unknown {
-      if (packet.isEOF()) return super.row(packet, connection)
+      if (packet.isEOF()) {
+        this.#results?.push(this.#resultOf(this.#resultSets.slice(-1)))
+        return super.row(packet, connection)
+      }
       this.#resultSets.at(-1)!.push(this.#columns.map((column) => readRaw(packet, column)))
       return this.next
     }
 
     override done(): null {
+      this.#resolve(this.#resultOf(this.#resultSets))
+      return null
+    }
+
+    #resultOf(answers: RawResult['answers'], driverResult?: unknown): JoinedResult {
       const { affectedRows, insertId, message, warningCount, serverStatus } = this.#reader.result
-      const answers = this.#resultSets
       const rows = answers.at(-1) ?? []
       const fields = this.#columns
-      this.#resolve({
+      return {
         affectedRows,
         insertId,
         message,
@@ -89,8 +104,35 @@ export const internalQueryClassOf = memoize(({ createQuery }: QueryFactory): Int
         rows,
         fields,
         answers,
-      })
-      return null
+        ...(driverResult !== undefined && { driverResult }),
+      }
+    }
+  }
+})
+
+type SetOptionClass = new (isOn: boolean, onEnd: (isDone: boolean) => void) => Mysql2Command
+
+const setOptionCode = 0x1b
+
+/** COM_SET_OPTION, which turns multiple statements on or off. The driver has no such command. */
+export const setOptionClassOf = memoize(({ createQuery }: QueryFactory): SetOptionClass => {
+  const Query = createQuery({ sql: '' }, undefined, () => {}, {}).constructor as QueryClass
+
+  return class SetOption extends Query {
+    readonly #isOn: boolean
+
+    constructor(isOn: boolean, onEnd: (isDone: boolean) => void) {
+      super({ sql: '' }, (error) => onEnd(error === null))
+      this.#isOn = isOn
+    }
+
+    start(_packet: undefined, connection: PacketWriter): () => null {
+      connection._bumpSequenceId(1)
+      connection.write(Buffer.of(3, 0, 0, 0, setOptionCode, this.#isOn ? 0 : 1, 0))
+      return () => {
+        this.onResult!(null)
+        return null
+      }
     }
   }
 })

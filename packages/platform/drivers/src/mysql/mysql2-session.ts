@@ -15,16 +15,19 @@ import {
   type QueryFactory,
   type ResultHeader,
 } from './mysql2-driver.ts'
+import { Mysql2MultiStatements } from './mysql2-multi-statements.ts'
 import { internalQueryClassOf } from './mysql2-own-query.ts'
-import { InternalSession } from './own-statements.ts'
+import { InternalSession, type Handshake } from './own-statements.ts'
 import { controlsTransaction } from './session-state.ts'
 import { writeLiteral } from './sql-literals.ts'
 import { ServerStatus, type BoundValue, type MysqlAddress, type RawResult } from './session.ts'
+import type { JoinedResult } from './statement-batcher.ts'
 
 const defaultPort = 3306
 
 export class Mysql2Session extends InternalSession {
   readonly connection: Mysql2Connection
+  protected override readonly multiStatements: Mysql2MultiStatements
   readonly #sendDirect: (command: Mysql2Command) => void
   readonly #prepareDirect: Mysql2Connection['prepare']
   #serverStatus = -1
@@ -48,10 +51,20 @@ export class Mysql2Session extends InternalSession {
     this.connection = connection
     this.#sendDirect = direct.send
     this.#prepareDirect = direct.prepare
+    this.multiStatements = new Mysql2MultiStatements({
+      connection,
+      send: (command) => this.#sendUnguarded(command),
+      watch: (work) => this.watch(work),
+      run: (text, results) => this.runBatch(() => this.runText(text, results)),
+    })
   }
 
   get address(): MysqlAddress {
     return addressOf(this.connection)
+  }
+
+  protected override get handshake(): Handshake | undefined {
+    return this.connection._handshakePacket
   }
 
   get serverStatus(): number {
@@ -89,6 +102,11 @@ export class Mysql2Session extends InternalSession {
    * @throws when the connection is lost.
    */
   send(command: Mysql2Command): void {
+    this.multiStatements.guard(command)
+    this.#sendUnguarded(command)
+  }
+
+  #sendUnguarded(command: Mysql2Command): void {
     if (this.#loss !== undefined) throw this.#loss.error
     this.#sendDirect(command)
   }
@@ -146,15 +164,14 @@ export class Mysql2Session extends InternalSession {
   noteUnhandled(command: Mysql2Command): void {
     this.#lastUnhandledCommand = command
     this.noteApplicationCommand()
+    if (!this.isClosed) this.multiStatements.guard(command)
+    if (resetsSession(command)) this.noteReset()
     if (!this.isKnown) {
       this.transactionEpoch++
       return
     }
     const sql = sqlOf(command)
-    if (sql === undefined) {
-      if (resetsSession(command)) this.forgetState()
-      return
-    }
+    if (sql === undefined) return
     this.noteStatement(sql)
     const isAutocommit = (this.#serverStatus & ServerStatus.AUTOCOMMIT) !== 0
     const isTransactionControl = controlsTransaction(sql)
@@ -193,12 +210,17 @@ export class Mysql2Session extends InternalSession {
     )
   }
 
-  protected override runText(sql: string): Promise<RawResult> {
+  /** @param results is given for a batch. */
+  protected override runText(sql: string, results?: JoinedResult[]): Promise<RawResult> {
     const InternalQuery = internalQueryClassOf(
       this.connection.constructor as unknown as QueryFactory,
     )
     return this.watch(
-      new Promise((resolve, reject) => this.send(new InternalQuery(sql, this, resolve, reject))),
+      new Promise((resolve, reject) => {
+        const query = new InternalQuery(sql, this, resolve, reject, results)
+        if (results === undefined) this.send(query)
+        else this.#sendUnguarded(query)
+      }),
     )
   }
 }

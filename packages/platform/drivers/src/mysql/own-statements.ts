@@ -29,6 +29,13 @@ import type {
   SessionState,
 } from './session.ts'
 import { defaultQuoting, writeLiteral, writeValues } from './sql-literals.ts'
+import { StatementBatcher, type MultiStatements } from './statement-batcher.ts'
+
+/** How the other end of the connection has introduced itself. */
+export interface Handshake {
+  readonly connectionId: number | undefined
+  readonly serverVersion: string | undefined
+}
 
 /** A period during which the session's database and sql_mode are known to be unchanged. */
 interface ParsingEpoch {
@@ -38,6 +45,8 @@ interface ParsingEpoch {
 
 export abstract class InternalSession implements ApplicationSession {
   transactionEpoch = 0
+  batcher: StatementBatcher | undefined
+  protected readonly multiStatements: MultiStatements | undefined
   #hasOwnLast = false
   #state: SessionState | undefined
   #epoch: ParsingEpoch = {}
@@ -75,6 +84,40 @@ export abstract class InternalSession implements ApplicationSession {
     this.#state = readState(await this.#runInternal(stateQuery))
     this.#epoch.state = this.#state
     return withStatus(this.#state, this.serverStatus)
+  }
+
+  protected get handshake(): Handshake | undefined {
+    return undefined
+  }
+
+  async enableBatcher(): Promise<void> {
+    const { handshake } = this
+    // MariaDB's handshake may have a prefix.
+    if (!handshake?.serverVersion?.endsWith((await this.state()).version)) return
+    try {
+      // A proxy answers a plain CONNECTION_ID() itself.
+      const { rows } = await this.run('SELECT @@pseudo_thread_id')
+      if (Number(rows[0]?.[0]) === handshake.connectionId)
+        this.batcher = new StatementBatcher(this, this.multiStatements)
+    } catch (error) {
+      if (this.isClosed) throw error
+    }
+  }
+
+  protected async runBatch(send: () => Promise<unknown>): Promise<void> {
+    this.#hasOwnLast = true
+    try {
+      await inDriver(send)
+    } catch (error) {
+      this.forgetState()
+      throw error
+    }
+  }
+
+  /** Records that the server discards the session's state, as after a change of the user. */
+  noteReset(): void {
+    this.forgetState()
+    this.batcher?.prepared.clear()
   }
 
   #getCachedState(): SessionState | undefined {

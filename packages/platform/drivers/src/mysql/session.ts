@@ -23,6 +23,7 @@
  * In names, "own" means internal: a statement or connection of AT mode, not of the application.
  */
 import type { SeesOutsideWrites } from '../outside-writes.ts'
+import type { InternalStatement, StatementBatcher } from './statement-batcher.ts'
 
 /** A value in the server's text protocol: a string, the bytes of a binary column, or NULL. */
 export type RawValue = string | Buffer | null
@@ -114,6 +115,8 @@ export interface ApplicationSession extends MysqlSession {
   readonly hasOwnLast: boolean
   /** Changes whenever the application's transaction may have ended, or gone back to a savepoint. */
   readonly transactionEpoch: number
+  /** Sets {@link batcher}, unless the connection leads to a proxy. */
+  enableBatcher?(): Promise<void>
 }
 
 /**
@@ -134,6 +137,7 @@ export interface MysqlSession {
    *   before the response, `fatal` is true and it is unknown whether the statement ran.
    */
   run(sql: string, values?: readonly BoundValue[]): Promise<RawResult>
+  readonly batcher?: StatementBatcher | undefined
   /** The current state. Queries the server only if a statement may have changed it. */
   state(): Promise<SessionState>
   /**
@@ -200,6 +204,11 @@ export interface StatementCall extends StatementText {
    * @throws the driver's error. If `handle` lets it propagate, the application receives it.
    */
   run(replacement?: StatementText, options?: RunOptions): Promise<StatementResult>
+  /**
+   * An alternative to {@link run} for a statement without rows, which lets the session's batcher send
+   * it. Returns undefined if the call needs the driver's own command.
+   */
+  forBatch?(replacement: StatementText, state: SessionState): InternalStatement | undefined
   /** From now on, buffers streamed rows until `handle` ends. */
   buffer(): void
   /**

@@ -23,7 +23,6 @@ import {
   type AtConnection,
   type SessionState,
   type StatementCall,
-  type StatementResult,
 } from '@settee/drivers/internal/mysql'
 import { modeOf } from '@settee/drivers/internal/mysql-statements'
 import { retryOnConflict } from '../global-lock.ts'
@@ -35,11 +34,10 @@ import type { Execution } from './execution.ts'
 import { waitForGlobalLocks, changesOf, commitBranch } from '../branch.ts'
 import { createCompletion, invalidateTables, isFatal, rollBack } from './local-branch.ts'
 import { OutsideWrite } from './outside-write.ts'
-import { runInOneRoundTrip, type InternalStatement } from './compound-statement.ts'
+import type { InternalStatement } from './compound-statement.ts'
 import type { AutocommitPlan, Plan, TransactionPlan } from './plan.ts'
 import { prepareChange } from './prepare-change.ts'
-import type { Fragment } from './sql-fragment.ts'
-import { isChangePlan, runStep, stepsOf, type Step } from './steps.ts'
+import { isChangePlan, runStep, runSurrounded, stepsOf, type Step } from './steps.ts'
 
 interface CallContext {
   readonly call: StatementCall
@@ -61,6 +59,7 @@ class MysqlAtConnection implements AtConnection {
   #checkedTables = new Set<string>()
   /** Internal statements that are sent with the next round trip. */
   readonly #pendingStatements: InternalStatement[] = []
+  #hasTriedBatcher = false
   #acceptsMultiStatements: boolean | undefined
 
   constructor(environment: AtEnvironment, session: ApplicationSession) {
@@ -357,19 +356,23 @@ class MysqlAtConnection implements AtConnection {
     const environment = this.#environment
     const session = this.#session
     const pendingStatements = this.#pendingStatements
-    const run = async (fragment: Fragment): Promise<StatementResult> => {
-      if (pendingStatements.length > 0)
-        await runInOneRoundTrip(session, pendingStatements.splice(0))
-      const result = await runStep(callContext, step, fragment)
-      setHasRun(true)
-      return result
-    }
+    const run: Execution['run'] = (fragment, after = []) =>
+      runSurrounded(callContext, session, step, {
+        before: pendingStatements.splice(0),
+        fragment,
+        after,
+        onRun: () => setHasRun(true),
+      })
     if (!isChangePlan(plan)) {
       await this.#checkPassThrough(plan)
       return async () => {
         await run(plan.text)
         return { undo: [] }
       }
+    }
+    if (environment.usesBatcher && !this.#hasTriedBatcher) {
+      this.#hasTriedBatcher = true
+      await session.enableBatcher?.()
     }
     const execution: Execution = {
       environment,

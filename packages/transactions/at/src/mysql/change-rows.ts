@@ -6,6 +6,7 @@ import { partsOf } from './constraints.ts'
 import type { AffectedRows } from './dependent-rows.ts'
 import {
   needsCheck,
+  runFollowedBy,
   runInternal,
   verifyChecks,
   type Change,
@@ -13,6 +14,7 @@ import {
   type TableChange,
 } from './execution.ts'
 import {
+  buildReadQuery,
   imageColumns,
   imageOf,
   keyCondition,
@@ -74,23 +76,14 @@ export async function runUpdate(
   )
     return runKeyUpdate(execution, plan, affected, statement)
   return recordChange(execution, affected, async () => {
-    await execution.run(statement)
-    const changes: TableChange[] = []
-    for (const { target, image } of rowsByTable) {
-      const { table, columns } = target
-      const after = await readImage(
-        execution.session,
-        table,
-        columns,
-        keyCondition(table, image.rows),
-      )
-      changes.push({
-        table,
-        before: image.rows,
-        after: alignRows(table, image, after, targets).rows,
-      })
-    }
-    return changes
+    const queries = rowsByTable.map(({ target: { table, columns }, image }) => ({
+      sql: buildReadQuery(table, columns, keyCondition(table, image.rows)),
+    }))
+    const { answers } = await runFollowedBy(execution, statement, queries)
+    return rowsByTable.map(({ target: { table, columns }, image }, i) => {
+      const after = alignRows(table, image, imageOf(table, columns, answers[i]!), targets)
+      return { table, before: image.rows, after: after.rows }
+    })
   })
 }
 

@@ -1,7 +1,6 @@
 /**
- * Sends several internal statements in one round trip. MariaDB accepts them as a compound
- * statement, even if the client has not enabled multiple statements. MySQL has no such statement,
- * so they are sent one by one there.
+ * Sends several internal statements in one round trip, through the session's batcher. If that
+ * cannot join them, MariaDB gets a compound statement, and MySQL gets them one by one.
  *
  * ```
  * BEGIN NOT ATOMIC START TRANSACTION; SELECT … FOR UPDATE; SHOW CREATE TABLE …; END
@@ -12,16 +11,14 @@
  */
 import type {
   BoundValue,
+  InternalStatement,
   MysqlSession,
   RawResult,
   SessionState,
 } from '@settee/drivers/internal/mysql'
 import { assert } from '@settee/kit/internal'
 
-export interface InternalStatement {
-  readonly sql: string
-  readonly values?: readonly BoundValue[]
-}
+export type { InternalStatement }
 
 /**
  * Runs one or more statements in order.
@@ -32,22 +29,20 @@ export async function runInOneRoundTrip(
   session: MysqlSession,
   statements: readonly InternalStatement[],
 ): Promise<RawResult> {
-  const first = statements[0]
-  assert(first !== undefined, 'runInOneRoundTrip needs at least one statement')
-  if (statements.length > 1 && acceptsCompoundStatement(await session.state())) {
+  assert(statements.length > 0, 'runInOneRoundTrip needs at least one statement')
+  const { batcher } = session
+  const isSeparate = statements.length > 1 && !(await batcher?.canJoin())
+  if (isSeparate && acceptsCompoundStatement(await session.state())) {
     const text = statements.map(({ sql }) => sql).join(';\n')
     const values: BoundValue[] = []
     for (const statement of statements)
       for (const value of statement.values ?? []) values.push(value)
     return session.run(`BEGIN NOT ATOMIC ${text};\nEND`, values)
   }
-  let result = await session.run(first.sql, first.values)
-  const answers = [...result.answers]
-  for (const { sql, values } of statements.slice(1)) {
-    result = await session.run(sql, values)
-    answers.push(...result.answers)
-  }
-  return { ...result, answers }
+  const results = batcher === undefined ? [] : await batcher.run(statements)
+  for (const { sql, values } of statements.slice(results.length))
+    results.push(await session.run(sql, values))
+  return { ...results.at(-1)!, answers: results.flatMap(({ answers }) => answers) }
 }
 
 /** If session settings must be overridden, each statement has to be sent separately. */

@@ -4,7 +4,6 @@ import type {
   MysqlSession,
   RawResult,
   SessionState,
-  StatementResult,
 } from '@settee/drivers/internal/mysql'
 import type { AtEnvironment } from './environment.ts'
 import type { LockableRecords } from '../lock-keys.ts'
@@ -12,6 +11,7 @@ import { runInOneRoundTrip, type InternalStatement } from './compound-statement.
 import { bindInternal, type Fragment } from './sql-fragment.ts'
 import type { RecordedStatement } from '../branch.ts'
 import type { ImageRow } from './constraints.ts'
+import type { StepResult } from './steps.ts'
 import type { TableCheck } from './table-meta.ts'
 import type { Table } from './table.ts'
 
@@ -22,8 +22,11 @@ export interface Execution {
   readonly state: SessionState
   /** The parameter values of the call, for internal statements. */
   readonly values: readonly BoundValue[]
-  /** Runs the application's statement, or a rewritten form that has the same result. */
-  readonly run: (fragment: Fragment) => Promise<StatementResult>
+  /**
+   * Runs the application's statement, or a rewritten form that has the same result.
+   * @param after internal statements that may share its round trip.
+   */
+  readonly run: (fragment: Fragment, after?: readonly InternalStatement[]) => Promise<StepResult>
   /** Notes that the statement was rolled back, so that its local transaction can continue. */
   readonly noteRolledBack: () => void
   /** True outside of global transactions, where a statement needs its locks but no undo. */
@@ -68,6 +71,18 @@ export function runInternal(
     statement,
     ...followingStatements,
   ])
+}
+
+/** Runs the application's statement and then `after`, whose rows it returns as `answers`. */
+export async function runFollowedBy(
+  { run, session }: Execution,
+  fragment: Fragment,
+  after: readonly InternalStatement[],
+): Promise<Required<StepResult>> {
+  const result = await run(fragment, after)
+  const answers =
+    result.answers ?? (after.length === 0 ? [] : (await runInOneRoundTrip(session, after)).answers)
+  return { ...result, answers }
 }
 
 /** Compares the table with its cached metadata, once in each local transaction. */

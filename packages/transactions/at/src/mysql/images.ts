@@ -215,6 +215,14 @@ export function sourceOf({ sql, keyName, primaryKey }: Table, isByKey: boolean):
   return isByKey && canForce ? `${sql} AS t FORCE INDEX (PRIMARY)` : `${sql} AS t`
 }
 
+export function buildReadQuery(
+  table: Table,
+  columns: readonly ImageColumn[],
+  condition: string,
+): string {
+  return `SELECT ${selectListOf(columns)} FROM ${sourceOf(table, true)} WHERE ${condition} FOR UPDATE`
+}
+
 /** Reads and locks the rows that match `condition`, which selects them by key. */
 export async function readImage(
   session: MysqlSession,
@@ -222,10 +230,7 @@ export async function readImage(
   columns: readonly ImageColumn[],
   condition: string,
 ): Promise<Image> {
-  const list = selectListOf(columns)
-  const { rows } = await session.run(
-    `SELECT ${list} FROM ${sourceOf(table, true)} WHERE ${condition} FOR UPDATE`,
-  )
+  const { rows } = await session.run(buildReadQuery(table, columns, condition))
   return imageOf(table, columns, rows)
 }
 

@@ -20,8 +20,10 @@ import { txError } from '@settee/tx/internal/resource'
 import { inQuotes } from '../in-quotes.ts'
 import { isSameValue, quoteName } from './column-types.ts'
 import {
-  checkTable,
+  needsCheck,
+  runFollowedBy,
   runInternal,
+  verifyChecks,
   type Change,
   type Execution,
   type TableChange,
@@ -97,9 +99,13 @@ export async function runInsert(
   const run = async (): Promise<Change> => {
     const before = mayExist ? await readMatches(insert) : emptyImage(table)
     const affected = effectsOf(plan, table).map((effect) => ({ table, effect, rows: before.rows }))
-    return recordChange(execution, affected, async () =>
-      readChanges(insert, await execution.run(text), before),
-    )
+    return recordChange(execution, affected, async () => {
+      const check = execution.environment.tables.checkOf(table, isUpsert)
+      const checks = needsCheck(execution, check) ? [check] : []
+      const result = await runFollowedBy(execution, text, checks[0]?.statements ?? [])
+      verifyChecks(execution, checks, result.answers)
+      return readChanges(insert, result, before)
+    })
   }
   const clockColumn = findClockColumn(insert)
   if (clockColumn === undefined) return run()
@@ -133,9 +139,8 @@ async function readChanges(
   result: StatementResult,
   before: Image,
 ): Promise<readonly TableChange[]> {
-  const { execution, plan, rows, table } = insert
+  const { plan, rows, table } = insert
   const isUpsert = plan.isReplace || plan.onDuplicate !== undefined
-  await checkTable(execution, table, isUpsert)
   const after = await readAfter(insert, result, before)
   if (isUpsert) {
     await checkAllRowsFound(insert, { before, after })

@@ -269,6 +269,7 @@ function createEnvironment(
     }),
     routines: createRoutineCache({ ttlMs, maxNames: 10_000, clock }),
     undoTable,
+    usesBatcher: options.preparedStatements !== false,
     planOf: createPlanner(atOption('maxPlans', options.maxPlans, 2000, countRange), analyzeMysql),
   }
 }

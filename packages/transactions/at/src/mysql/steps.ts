@@ -1,6 +1,15 @@
 /** The statements of one call of the application, and how each of them is run. */
 import { inDriver } from '@settee/drivers/internal'
-import type { BoundValue, StatementCall, StatementResult } from '@settee/drivers/internal/mysql'
+import type {
+  BoundValue,
+  InternalStatement,
+  MysqlSession,
+  RawResult,
+  SessionState,
+  StatementCall,
+  StatementResult,
+} from '@settee/drivers/internal/mysql'
+import { runInOneRoundTrip } from './compound-statement.ts'
 import type { ChangePlan, Plan } from './plan.ts'
 import { bindText, type Fragment } from './sql-fragment.ts'
 
@@ -26,6 +35,52 @@ export function runStep(
   if (isWhole && fragment === plan.text) return inDriver(() => call.run())
   const text = bindText(fragment, values)
   return inDriver(() => call.run(text, { isAppended }))
+}
+
+/** The application's statement, with the internal statements around it. */
+export interface Surrounded {
+  readonly before: readonly InternalStatement[]
+  readonly fragment: Fragment
+  readonly after: readonly InternalStatement[]
+  /** Called if the application's statement has succeeded, even if a later one fails. */
+  readonly onRun?: () => void
+}
+
+export interface StepResult extends StatementResult {
+  /** The rows of the internal statements that followed; undefined if they were not run. */
+  readonly answers?: RawResult['answers']
+}
+
+/** Runs all statements in one round trip if the driver allows it, and otherwise in three. */
+export async function runSurrounded(
+  context: { readonly call: StatementCall; readonly state: SessionState },
+  session: MysqlSession,
+  step: Step,
+  { before, fragment, after, onRun }: Surrounded,
+): Promise<StepResult> {
+  const { call, state } = context
+  const { batcher } = session
+  const mayJoin =
+    batcher && before.length + after.length > 0 && step.isWhole && !mayReturnRows(step.plan, call)
+  const own = mayJoin && call.forBatch?.(bindText(fragment, step.values), state)
+  if (own && (await batcher.canJoin())) {
+    const onSuccess = (driverResult: unknown): void => {
+      own.onSuccess!(driverResult)
+      onRun?.()
+    }
+    const results = await batcher.run([...before, { ...own, onSuccess }, ...after])
+    const answers = results.slice(before.length).flatMap((one) => one.answers)
+    return { ...results[before.length]!, answers }
+  }
+  if (before.length > 0) await runInOneRoundTrip(session, before)
+  const result = await runStep(context, step, fragment)
+  onRun?.()
+  const answers = after.length === 0 ? [] : (await runInOneRoundTrip(session, after)).answers
+  return { ...result, answers }
+}
+
+function mayReturnRows({ kind }: Plan, { sql }: StatementCall): boolean {
+  return (kind !== 'UPDATE' && kind !== 'INSERT') || /returning/i.test(sql)
 }
 
 export function stepsOf(call: StatementCall, plans: readonly Plan[]): readonly Step[] {

@@ -107,9 +107,9 @@ export function createTableCache(options: TableCacheOptions): TableCache {
       const references = mayCascade ? compareReferences(table.references, schema, name) : undefined
       const statements = [
         { sql: `SHOW CREATE TABLE ${table.sql}` },
-        { sql: buildTriggerQuery(schema, name, table.triggers.length > 0) },
+        { sql: buildTriggerQuery(schema, name, table.triggers.length > 0), isRecurring: true },
         // SHOW CREATE TABLE does not list the foreign keys of other tables.
-        ...(references === undefined ? [] : [{ sql: references.sql }]),
+        ...(references === undefined ? [] : [{ sql: references.sql, isRecurring: true }]),
       ]
       const verify: TableCheck['verify'] = ([createTableRows, triggers, referenceRows]) => {
         const definition = extractDefinition(createTableRows!)
