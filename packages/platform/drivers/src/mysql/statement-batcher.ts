@@ -81,7 +81,7 @@ export class StatementBatcher {
         if (texts.length > 0) await this.#multi!.run(texts.join('\n;'), results)
         else results.push(await this.#session.run(this.#textOf(statements[start]!, state)))
       } catch (error) {
-        const { sql, originalSql } = statements[results.length]!
+        const { sql, originalSql } = statements[results.length] ?? statements.at(-1)!
         if (this.prepared.dropIfLost(sql, error)) continue
         if (texts.length > 0 && error instanceof Error && 'sql' in error)
           error.sql = originalSql ?? texts[results.length - start]

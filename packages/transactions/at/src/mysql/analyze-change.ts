@@ -2,6 +2,7 @@
 import { refuse } from '@settee/drivers/internal'
 import type { DeleteStatement, Range, UpdateStatement } from '@settee/sql/internal/mysql'
 import { callsIn, isRepeatable, readsColumn, refuseAssignments } from './expressions.ts'
+import { findEqualities } from './lock-first/named-keys.ts'
 import type { DeletePlan, NamedTableUse, RowSource, UpdatePlan } from './plan.ts'
 import { join, slice } from './sql-fragment.ts'
 import { findByAlias, shareLocks, tablesOf, updateLockOf } from './table-references.ts'
@@ -30,6 +31,7 @@ export function planUpdate(text: string, statement: UpdateStatement): UpdatePlan
       table: column.table?.name,
       name: column.column.name,
     })),
+    equalities: findEqualities(statement),
     assignedAt,
     finalValueOf(column) {
       const names = statement.assignments.items.map((one) => one.column.column.name.toLowerCase())

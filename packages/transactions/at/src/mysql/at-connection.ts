@@ -33,17 +33,19 @@ import type { AtEnvironment } from './environment.ts'
 import type { Execution } from './execution.ts'
 import { waitForGlobalLocks, changesOf, commitBranch } from '../branch.ts'
 import { createCompletion, invalidateTables, isFatal, rollBack } from './local-branch.ts'
+import { KeyedUpdates } from './lock-first/keyed-updates.ts'
 import { OutsideWrite } from './outside-write.ts'
 import type { InternalStatement } from './compound-statement.ts'
 import type { AutocommitPlan, Plan, TransactionPlan } from './plan.ts'
 import { prepareChange } from './prepare-change.ts'
-import { isChangePlan, runStep, runSurrounded, stepsOf, type Step } from './steps.ts'
-
-interface CallContext {
-  readonly call: StatementCall
-  readonly state: SessionState
-  readonly xid: string
-}
+import {
+  isChangePlan,
+  runStep,
+  runSurrounded,
+  stepsOf,
+  type CallContext,
+  type Step,
+} from './steps.ts'
 
 export function createAtConnection(
   environment: AtEnvironment,
@@ -55,6 +57,7 @@ export function createAtConnection(
 class MysqlAtConnection implements AtConnection {
   readonly #environment: AtEnvironment
   readonly #session: ApplicationSession
+  readonly #keyedUpdates: KeyedUpdates
   #local: LocalTransaction | undefined
   #checkedTables = new Set<string>()
   /** Internal statements that are sent with the next round trip. */
@@ -65,6 +68,7 @@ class MysqlAtConnection implements AtConnection {
   constructor(environment: AtEnvironment, session: ApplicationSession) {
     this.#environment = environment
     this.#session = session
+    this.#keyedUpdates = new KeyedUpdates(environment, session)
   }
 
   get isOpen(): boolean {
@@ -157,7 +161,12 @@ class MysqlAtConnection implements AtConnection {
       return
     }
     callContext.call.buffer()
+    const update = await this.#keyedUpdates.find(callContext, steps[0]!)
+    if (update && (await this.#keyedUpdates.run(callContext, update))) return
+    // A failed attempt has discarded the cached state.
+    const currentState = update ? await this.#session.state() : state
     await retryOnConflict(this.#environment, xid, () => this.#attempt(callContext, steps))
+    if (update) this.#keyedUpdates.noteChecked(update, currentState)
   }
 
   /** Runs the steps as a separate branch. */

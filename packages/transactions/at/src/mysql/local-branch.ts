@@ -43,8 +43,10 @@ export function createCompletion(
       await commit?.()
     },
     rollBack: (error) => rollBack(session, error),
-    // An error from the server proves that nothing was committed; a broken connection does not.
-    isDefiniteFailure: (error) => errnoOf(error) !== undefined && !isFatal(error),
+    // An error from the server proves that nothing was committed. A broken connection does not,
+    // and a compound statement can be interrupted after its COMMIT.
+    isDefiniteFailure: (error) =>
+      errnoOf(error) !== undefined && !isFatal(error) && !isInterruption(error),
     isDuplicateUndoRow: (error) => errnoOf(error) === duplicateEntryErrno,
   }
 }
@@ -100,7 +102,11 @@ export async function rollBack(session: MysqlSession, error: unknown): Promise<v
 /** Whether the connection was lost. */
 export function isFatal(error: unknown): boolean {
   const hasEnded = error instanceof Error && 'fatal' in error && error.fatal === true
-  return hasEnded && !interruptionErrors.has(errnoOf(error) ?? 0)
+  return hasEnded && !isInterruption(error)
+}
+
+export function isInterruption(error: unknown): boolean {
+  return interruptionErrors.has(errnoOf(error) ?? 0)
 }
 
 /**

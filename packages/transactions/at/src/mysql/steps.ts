@@ -13,6 +13,12 @@ import { runInOneRoundTrip } from './compound-statement.ts'
 import type { ChangePlan, Plan } from './plan.ts'
 import { bindText, type Fragment } from './sql-fragment.ts'
 
+export interface CallContext {
+  readonly call: StatementCall
+  readonly state: SessionState
+  readonly xid: string
+}
+
 /** One statement of a call, or one row of its batch. */
 export interface Step {
   readonly plan: Plan
@@ -53,7 +59,7 @@ export interface StepResult extends StatementResult {
 
 /** Runs all statements in one round trip if the driver allows it, and otherwise in three. */
 export async function runSurrounded(
-  context: { readonly call: StatementCall; readonly state: SessionState },
+  context: CallContext,
   session: MysqlSession,
   step: Step,
   { before, fragment, after, onRun }: Surrounded,

@@ -254,7 +254,7 @@ ${isMariadb ? '' : '/*!80013 , EXPRESSION */'}
 FROM information_schema.STATISTICS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND NON_UNIQUE = 0
 ORDER BY INDEX_NAME, SEQ_IN_INDEX`
 
-function bareNameOf({ schema, sql }: Table): string {
+export function bareNameOf({ schema, sql }: Table): string {
   return sql.slice(quoteName(schema).length + 2, -1).replaceAll('``', '`')
 }
 

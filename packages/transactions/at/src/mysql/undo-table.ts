@@ -113,21 +113,33 @@ const maxContextLength = 128
  */
 const maxPartId = 1_000_000_000
 
+/** @param database the resource's own database. */
+export function undoTableSql(name: string, database: string | undefined): string {
+  const [table = '', schema = database] = name.split('.').toReversed()
+  return schema === undefined ? quoteName(table) : `${quoteName(schema)}.${quoteName(table)}`
+}
+
+/**
+ * Uses UTC, like the phase-two connections, because the application's session may use any zone.
+ * @param values the branch id, xid, context, log and status, as SQL.
+ */
+export function buildUndoInsert(tableSql: string, values: string): string {
+  return (
+    `INSERT INTO ${tableSql} (branch_id, xid, context, rollback_info, log_status, log_created, ` +
+    `log_modified) VALUES (${values}, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6))`
+  )
+}
+
 export function createUndoTable({ name, database, random }: UndoTableOptions): UndoTable {
   const [table = '', schema = database] = name.split('.').toReversed()
-  const sql = schema === undefined ? quoteName(table) : `${quoteName(schema)}.${quoteName(table)}`
+  const sql = undoTableSql(name, database)
   let tableExists = false
   let hasAutoIncrement = false
   let packetBytes: number | undefined
 
-  /**
-   * Uses UTC, like the phase-two connections, because the application's session may use any zone.
-   */
   function insertRow({ branch, log }: LogRow, status: number): InternalStatement {
     return {
-      sql:
-        `INSERT INTO ${sql} (branch_id, xid, context, rollback_info, log_status, log_created, ` +
-        'log_modified) VALUES (?, ?, ?, ?, ?, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6))',
+      sql: buildUndoInsert(sql, '?, ?, ?, ?, ?'),
       values: [branch.branchId, branch.xid, log.context, log.bytes, status],
     }
   }

@@ -1,0 +1,64 @@
+/** Finds the row that an UPDATE names by its primary key, before the statement runs. */
+import type { BoundValue } from '@settee/drivers/internal/mysql'
+import { walkMysql, type Expression, type UpdateStatement } from '@settee/sql/internal/mysql'
+import type { ParameterUse } from '../sql-fragment.ts'
+import type { Column } from '../table.ts'
+
+/** The constant that the condition requires of each column, by its name in lower case. */
+export type Equalities = ReadonlyMap<string, string | bigint | Pick<ParameterUse, 'index'>>
+
+/** Expressions that may wait for a lock, or have an effect that a rollback does not undo. */
+const unsafeKinds: ReadonlySet<unknown> = new Set([
+  'query',
+  'select',
+  'assign',
+  'sequenceValue',
+  'default',
+])
+const safeFunctions =
+  /^(?:abs|coalesce|concat|current_(?:date|timestamp)|date_(?:add|sub)|greatest|if|ifnull|least|lower|now|nullif|round|unix_timestamp|upper|utc_timestamp)$/i
+
+/** Undefined unless the statement concerns only its own table, and can be repeated after a rollback. */
+export function findEqualities(statement: UpdateStatement): Equalities | undefined {
+  const { where, isMultiTable, isIgnore, orderBy, limit } = statement
+  if (where === undefined || isMultiTable || isIgnore || orderBy || limit) return undefined
+  let isSafe = true
+  walkMysql(statement, (node) => {
+    const one = node as Expression
+    if (one.kind === 'call') isSafe &&= one.schema === undefined && safeFunctions.test(one.name)
+    else isSafe &&= !unsafeKinds.has(one.kind)
+  })
+  return isSafe ? new Map(equalitiesIn(where.condition)) : undefined
+}
+
+function equalitiesIn(
+  condition: Expression,
+): [string, NonNullable<ReturnType<Equalities['get']>>][] {
+  if (condition.kind === 'parenthesizedExpression') return equalitiesIn(condition.expression)
+  if (condition.kind === 'logical' && condition.operator === 'and')
+    return condition.operands.flatMap(equalitiesIn)
+  if (condition.kind !== 'binary' || condition.operator !== '=') return []
+  const { left, right } = condition
+  if (left.kind !== 'column') return []
+  const name = left.column.name.toLowerCase()
+  if (right.kind === 'parameter') return [[name, { index: right.index }]]
+  if (right.kind === 'string' && right.charset === undefined) return [[name, right.value]]
+  return right.kind === 'number' && right.type === 'integer' ? [[name, BigInt(right.text)]] : []
+}
+
+/** The value of a key column. Undefined if the comparison could match several stored values. */
+export function keyValueOf(
+  equalities: Equalities,
+  { name, type }: Column,
+  values: readonly BoundValue[],
+): string | bigint | undefined {
+  const constant = equalities.get(name.toLowerCase())
+  const value = typeof constant === 'object' ? values[constant.index] : constant
+  // These characters are the same in every character set of a client.
+  if (type.kind === 'text')
+    return typeof value === 'string' && /^[\w.:@/+-]{1,255}$/.test(value) ? value : undefined
+  if (type.kind !== 'integer') return undefined
+  if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : undefined
+  if (typeof value === 'string') return /^-?\d{1,20}$/.test(value) ? BigInt(value) : undefined
+  return typeof value === 'bigint' ? value : undefined
+}
