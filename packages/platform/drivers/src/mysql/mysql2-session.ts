@@ -163,14 +163,14 @@ export class Mysql2Session extends InternalSession {
    */
   noteUnhandled(command: Mysql2Command): void {
     this.#lastUnhandledCommand = command
-    this.noteApplicationCommand()
+    const sql = sqlOf(command)
+    this.noteApplicationCommand(sql)
     if (!this.isClosed) this.multiStatements.guard(command)
     if (resetsSession(command)) this.noteReset()
     if (!this.isKnown) {
       this.transactionEpoch++
       return
     }
-    const sql = sqlOf(command)
     if (sql === undefined) return
     this.noteStatement(sql)
     const isAutocommit = (this.#serverStatus & ServerStatus.AUTOCOMMIT) !== 0

@@ -48,6 +48,7 @@ export abstract class InternalSession implements ApplicationSession {
   batcher: StatementBatcher | undefined
   protected readonly multiStatements: MultiStatements | undefined
   #hasOwnLast = false
+  #mayHaveSetIsolation = false
   #state: SessionState | undefined
   #epoch: ParsingEpoch = {}
   readonly #preparedIn = new WeakMap<object, ParsingEpoch>()
@@ -129,19 +130,25 @@ export abstract class InternalSession implements ApplicationSession {
     return this.#hasOwnLast
   }
 
+  /** Only the session of a driver sees all statements of its connection. */
+  get hasDefaultIsolation(): boolean {
+    return this.handshake !== undefined && !this.#mayHaveSetIsolation
+  }
+
   /** Whether the state is cached. {@link state} may still query the server for the status bits. */
   get isKnown(): boolean {
     return this.#state !== undefined
   }
 
   /** Records that a command of the application runs. */
-  protected noteApplicationCommand(): void {
+  protected noteApplicationCommand(sql = ''): void {
+    this.#mayHaveSetIsolation ||= /isolation|^\s*call\b/i.test(sql)
     this.#hasOwnLast = false
   }
 
   /** Records a statement of the application that has run or is about to run. */
   noteStatement(sql: string): void {
-    this.noteApplicationCommand()
+    this.noteApplicationCommand(sql)
     if (!keepsTransaction(sql)) this.transactionEpoch++
     // An INSERT consumes `insert_id`, so the cached state must be discarded. Restoring the cached
     // value later would give two rows the same key.

@@ -137,6 +137,8 @@ export interface MysqlSession {
    *   before the response, `fatal` is true and it is unknown whether the statement ran.
    */
   run(sql: string, values?: readonly BoundValue[]): Promise<RawResult>
+  /** True if no statement has set an isolation level. No variable shows that of one transaction. */
+  readonly hasDefaultIsolation?: boolean
   readonly batcher?: StatementBatcher | undefined
   /** The current state. Queries the server only if a statement may have changed it. */
   state(): Promise<SessionState>

@@ -176,7 +176,8 @@ class MysqlAtConnection implements AtConnection {
     const local = new LocalTransaction(callContext.xid)
     this.#checkedTables = new Set()
     const preparedChanges = []
-    for (const step of steps) preparedChanges.push(await this.#prepareStep(callContext, step))
+    for (const step of steps)
+      preparedChanges.push(await this.#prepareStep(callContext, local, step))
     this.#pendingStatements.splice(0, Infinity, { sql: 'START TRANSACTION' })
     try {
       for (const change of preparedChanges) {
@@ -312,7 +313,7 @@ class MysqlAtConnection implements AtConnection {
     const environment = this.#environment
     let hasRun = false
     try {
-      const change = await this.#prepareStep(callContext, step, (value) => (hasRun = value))
+      const change = await this.#prepareStep(callContext, local, step, (value) => (hasRun = value))
       const { undo, locked = [] } = await change()
       local.add(undo)
       const { lockWaitWithRowLocksMs } = environment.limits
@@ -358,6 +359,7 @@ class MysqlAtConnection implements AtConnection {
 
   async #prepareStep(
     callContext: CallContext,
+    local: LocalTransaction,
     step: Step,
     setHasRun: (hasRun: boolean) => void = () => {},
   ): ReturnType<typeof prepareChange> {
@@ -391,6 +393,7 @@ class MysqlAtConnection implements AtConnection {
       run,
       noteRolledBack: () => setHasRun(false),
       isOutside: false,
+      earlierRecords: local.statements,
       buffer: () => callContext.call.buffer(),
       checkedTables: this.#checkedTables,
       pendingStatements,

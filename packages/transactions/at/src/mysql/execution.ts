@@ -33,6 +33,8 @@ export interface Execution {
   readonly isOutside: boolean
   /** Buffers streamed rows from now on, so that the statement can run again. */
   readonly buffer: () => void
+  /** The undo records of the local transaction so far. */
+  readonly earlierRecords?: readonly RecordedStatement[]
   /** Tables whose cached metadata has been verified in this local transaction. */
   readonly checkedTables: Set<string>
   /** Internal statements that are sent with the next round trip, such as START TRANSACTION. */

@@ -19,6 +19,7 @@ import type { StatementResult } from '@settee/drivers/internal/mysql'
 import { txError } from '@settee/tx/internal/resource'
 import { inQuotes } from '../in-quotes.ts'
 import { isSameValue, quoteName } from './column-types.ts'
+import { hasConcurrentInsert } from './concurrent-inserts.ts'
 import {
   needsCheck,
   runFollowedBy,
@@ -139,11 +140,13 @@ async function readChanges(
   result: StatementResult,
   before: Image,
 ): Promise<readonly TableChange[]> {
-  const { plan, rows, table } = insert
+  const { execution, plan, rows, table } = insert
   const isUpsert = plan.isReplace || plan.onDuplicate !== undefined
   const after = await readAfter(insert, result, before)
   if (isUpsert) {
     await checkAllRowsFound(insert, { before, after })
+    if (await hasConcurrentInsert(execution, table, before.rows, withoutKeys(table, after, before)))
+      throw concurrentChangeError(table)
     return plan.isReplace
       ? buildReplaceChange(insert, result, before, after)
       : buildUpsertChange(insert, result, before, after)
