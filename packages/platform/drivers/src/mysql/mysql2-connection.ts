@@ -67,6 +67,7 @@ export class Mysql2Interception {
       send: (command) => send.call(connection, command),
       prepare: (options, callback) =>
         this.#runAsInternal(() => connection.prepare(options, callback)),
+      unprepare: (options) => this.#runAsInternal(() => connection.unprepare?.(options)),
     })
     // While AT mode waits for the coordinator, the connection has no active command to receive its
     // errors. Without a listener, a lost connection would crash the process.

@@ -123,6 +123,7 @@ export interface Mysql2Connection extends EventEmitter {
     options: object,
     callback: (error: unknown, statement?: PreparedStatement) => void,
   ) => Mysql2Command
+  unprepare?(options: object): unknown
   escape(value: unknown): string
   connect(callback: (error: unknown) => void): void
   close: () => void

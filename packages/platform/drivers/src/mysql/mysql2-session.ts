@@ -24,12 +24,17 @@ import { ServerStatus, type BoundValue, type MysqlAddress, type RawResult } from
 import type { JoinedResult } from './statement-batcher.ts'
 
 const defaultPort = 3306
+/** Replacement texts often contain keys, and the driver would keep 16,000 of them prepared. */
+const maxReplacements = 32
 
 export class Mysql2Session extends InternalSession {
   readonly connection: Mysql2Connection
   protected override readonly multiStatements: Mysql2MultiStatements
   readonly #sendDirect: (command: Mysql2Command) => void
   readonly #prepareDirect: Mysql2Connection['prepare']
+  readonly #unprepareDirect: ((options: object) => unknown) | undefined
+  /** The options of the prepared replacement texts, the most recently used last. */
+  readonly #replacements = new Map<PreparedStatement, object>()
   #serverStatus = -1
   /** The last command that was sent without AT mode. */
   #lastUnhandledCommand: Mysql2Command | undefined
@@ -45,12 +50,14 @@ export class Mysql2Session extends InternalSession {
     direct: {
       readonly send: (command: Mysql2Command) => void
       readonly prepare: Mysql2Connection['prepare']
+      readonly unprepare?: (options: object) => unknown
     },
   ) {
     super()
     this.connection = connection
     this.#sendDirect = direct.send
     this.#prepareDirect = direct.prepare
+    this.#unprepareDirect = direct.unprepare
     this.multiStatements = new Mysql2MultiStatements({
       connection,
       send: (command) => this.#sendUnguarded(command),
@@ -117,12 +124,23 @@ export class Mysql2Session extends InternalSession {
     return this.watch(
       new Promise((resolve, reject) => {
         if (this.#loss !== undefined) throw this.#loss.error
-        this.#prepareDirect({ sql, nestTables, rowsAsArray }, (error, statement) => {
-          if (statement === undefined) reject(error as Error)
-          else resolve(statement)
+        const options = { sql, nestTables, rowsAsArray }
+        this.#prepareDirect(options, (error, statement) => {
+          if (statement === undefined) return reject(error as Error)
+          this.#noteReplacement(statement, options)
+          resolve(statement)
         })
       }),
     )
+  }
+
+  #noteReplacement(statement: PreparedStatement, options: object): void {
+    this.#replacements.delete(statement)
+    this.#replacements.set(statement, options)
+    if (this.#replacements.size <= maxReplacements) return
+    const [oldest, oldestOptions] = this.#replacements.entries().next().value!
+    this.#replacements.delete(oldest)
+    if (!this.isPreparedByApplication(oldest)) this.#unprepareDirect?.(oldestOptions)
   }
 
   /** Settles like `promise`, but rejects if the connection is lost first. */
@@ -166,7 +184,10 @@ export class Mysql2Session extends InternalSession {
     const sql = sqlOf(command)
     this.noteApplicationCommand(sql)
     if (!this.isClosed) this.multiStatements.guard(command)
-    if (resetsSession(command)) this.noteReset()
+    if (resetsSession(command)) {
+      this.noteReset()
+      this.#replacements.clear()
+    }
     if (!this.isKnown) {
       this.transactionEpoch++
       return

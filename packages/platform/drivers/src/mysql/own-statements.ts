@@ -158,6 +158,10 @@ export abstract class InternalSession implements ApplicationSession {
     if (changesDatabaseOrMode(sql)) this.#epoch = {}
   }
 
+  protected isPreparedByApplication(statement: object): boolean {
+    return this.#preparedIn.has(statement)
+  }
+
   notePrepared(statement: object): void {
     if (!this.#preparedIn.has(statement)) this.#preparedIn.set(statement, this.#epoch)
   }

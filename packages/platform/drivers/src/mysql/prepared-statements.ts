@@ -7,7 +7,7 @@ import { remember } from '@settee/kit/internal'
 import { errnoOf } from './server-errors.ts'
 import type { MysqlSession } from './session.ts'
 
-const maxPrepared = 16
+const maxPrepared = 32
 const maxCandidates = 128
 /** Preparing takes two round trips, which only a recurring statement recovers. */
 const usesBeforePreparing = 8
@@ -37,6 +37,11 @@ export class PreparedStatements {
 
   nameOf(sql: string): string | undefined {
     return this.#prepared.get(sql)?.name
+  }
+
+  /** Whether the statement is prepared, or nothing is known to prevent that. */
+  isAvailable(sql: string): boolean {
+    return this.#prepared.has(sql) || this.#useCount >= this.#pauseEnd
   }
 
   /** Counts a use, and returns whether the statement should now be prepared. */

@@ -2,7 +2,7 @@
 import { refuse } from '@settee/drivers/internal'
 import type { DeleteStatement, Range, UpdateStatement } from '@settee/sql/internal/mysql'
 import { callsIn, isRepeatable, readsColumn, refuseAssignments } from './expressions.ts'
-import { findEqualities } from './lock-first/named-keys.ts'
+import { findEqualities } from './named-keys.ts'
 import type { DeletePlan, NamedTableUse, RowSource, UpdatePlan } from './plan.ts'
 import { join, slice } from './sql-fragment.ts'
 import { findByAlias, shareLocks, tablesOf, updateLockOf } from './table-references.ts'

@@ -27,6 +27,7 @@ import {
 } from './images.ts'
 import type { InternalStatement } from './compound-statement.ts'
 import { runKeyUpdate } from './key-update.ts'
+import { parameterKeyCondition } from './named-keys.ts'
 import type { DeletePlan, NamedTableUse, UpdatePlan } from './plan.ts'
 import { recordChange } from './record-change.ts'
 import { cascadesOf, deletion, mayRemoveKey, updateOf, type Effect } from './row-effects.ts'
@@ -67,7 +68,10 @@ export async function runUpdate(
   targets: readonly WriteTarget[],
 ): Promise<Change> {
   const foundRows = await findRows(execution, plan, targets)
-  const statement = restrictToFoundRows(plan, foundRows)
+  const isOneRow = foundRows[0]!.image.rows.length === 1
+  const key =
+    isOneRow && parameterKeyCondition(plan.equalities, targets[0]!.table, execution.values)
+  const statement = key ? join(plan.head, 'WHERE', key) : restrictToFoundRows(plan, foundRows)
   const rowsByTable = mergeByTable(foundRows).filter(({ image }) => image.rows.length > 0)
   const affected = rowsByTable.map(affectedRowsOf)
   if (

@@ -1,7 +1,7 @@
 /** What to do with a statement inside a global transaction. */
 import type { TransactionStatement } from '@settee/sql/internal/mysql'
 import type { NamedCall } from './expressions.ts'
-import type { Equalities } from './lock-first/named-keys.ts'
+import type { Equalities } from './named-keys.ts'
 import type { Fragment } from './sql-fragment.ts'
 
 export type Plan = PassPlan | TransactionPlan | AutocommitPlan | ChangePlan
@@ -80,7 +80,7 @@ interface RowChangePlan extends PlanBase {
 export interface UpdatePlan extends RowChangePlan {
   readonly kind: 'UPDATE'
   readonly columns: readonly ColumnName[]
-  /** Undefined if the statement cannot take its global lock first. */
+  /** Undefined for a statement with joins, subqueries or side effects. */
   readonly equalities?: Equalities | undefined
   /**
    * The expression assigned to the column at this index; undefined if a SELECT cannot safely

@@ -30,7 +30,7 @@ import type { Column, Table } from '../table.ts'
 import { seesTimeZone } from '../time-zones.ts'
 import { affectsForeignKey } from '../violated-keys.ts'
 import { buildCompoundSql, changedTableErrno, missErrno, type CompoundSql } from './compound-sql.ts'
-import { keyValueOf } from './named-keys.ts'
+import { keyValueOf, parameterKeyCondition } from '../named-keys.ts'
 import { findVersion, forgetVersion } from './table-version.ts'
 
 export interface KeyedUpdate {
@@ -84,6 +84,8 @@ export class KeyedUpdates {
     const { lockFirst, lookAhead, undoTable } = environment
     const { plan, table, key } = update
     if (this.#checkedWith.get(table) !== context.state.changedSettings) return false
+    // Unprepared, the compound statements cost the server more than the ordinary path.
+    if (!this.#session.batcher!.prepared.isAvailable(update.sql.lock)) return false
     const version = await findVersion(environment, this.#session, table)
     if (version === undefined) return false
     const row = imageOf(table, table.primaryKey, [key.map(String)])
@@ -108,18 +110,15 @@ export class KeyedUpdates {
     { xid, branchId }: BranchKey,
     { row, version }: { readonly row: Image; readonly version: string },
   ): Promise<true | undefined> {
+    const byKey =
+      parameterKeyCondition(plan.equalities, table, step.values) ?? keyCondition(table, row.rows)
     let hasRun = false
     try {
       await runSurrounded(context, this.#session, step, {
         before: [
           { sql: sql.lock, values: [...key, ...key, xid, branchId, version], isRecurring: true },
         ],
-        fragment: join(
-          plan.head,
-          'WHERE (',
-          plan.condition,
-          `) AND ${keyCondition(table, row.rows)}`,
-        ),
+        fragment: join(plan.head, 'WHERE (', plan.condition, ') AND', byKey),
         after: [{ sql: sql.commit, values: [xid, branchId, ...key], isRecurring: true }],
         onRun: () => (hasRun = true),
       })

@@ -253,6 +253,7 @@ export class TableMaker {
 }
 
 export const typeCount: number = types.length
+export const valueTypes: readonly ValueType[] = types
 
 function quote(name: string): string {
   return `\`${name.replaceAll('`', '``')}\``

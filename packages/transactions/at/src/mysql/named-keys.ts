@@ -1,8 +1,9 @@
 /** Finds the row that an UPDATE names by its primary key, before the statement runs. */
 import type { BoundValue } from '@settee/drivers/internal/mysql'
 import { walkMysql, type Expression, type UpdateStatement } from '@settee/sql/internal/mysql'
-import type { ParameterUse } from '../sql-fragment.ts'
-import type { Column } from '../table.ts'
+import { quoteName } from './column-types.ts'
+import type { Fragment, ParameterUse } from './sql-fragment.ts'
+import type { Column, Table } from './table.ts'
 
 /** The constant that the condition requires of each column, by its name in lower case. */
 export type Equalities = ReadonlyMap<string, string | bigint | Pick<ParameterUse, 'index'>>
@@ -61,4 +62,25 @@ export function keyValueOf(
   if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : undefined
   if (typeof value === 'string') return /^-?\d{1,20}$/.test(value) ? BigInt(value) : undefined
   return typeof value === 'bigint' ? value : undefined
+}
+
+/**
+ * The condition on the key with the statement's own parameters, if they name exactly one row. Unlike
+ * a condition with literals, it lets a prepared statement be used again for other rows.
+ */
+export function parameterKeyCondition(
+  equalities: Equalities | undefined,
+  { primaryKey }: Table,
+  values: readonly BoundValue[],
+): Fragment | undefined {
+  const parts: (string | ParameterUse)[] = []
+  for (const column of primaryKey) {
+    const constant = equalities?.get(column.name.toLowerCase())
+    if (typeof constant !== 'object') return undefined
+    const value = keyValueOf(equalities!, column, values)
+    // The server may compare a larger integer as a double.
+    if (typeof value !== 'string' && !Number.isSafeInteger(Number(value))) return undefined
+    parts.push(' AND ', `${quoteName(column.name)} = `, { ...constant, isCount: false })
+  }
+  return parts.slice(1)
 }
