@@ -6,6 +6,7 @@ import { hash } from 'node:crypto'
 import { remember } from '@settee/kit/internal'
 import { errnoOf } from './server-errors.ts'
 import type { MysqlSession } from './session.ts'
+import { writeLiteral } from './sql-literals.ts'
 
 const maxPrepared = 32
 const maxCandidates = 128
@@ -26,12 +27,15 @@ const lossErrors: ReadonlySet<number | undefined> = new Set([1243, 1615, 1049])
 
 export class PreparedStatements {
   readonly #session: MysqlSession
+  readonly #runTrusted: (text: string) => Promise<unknown>
   readonly #prepared = new Map<string, { readonly name: string; lastUse: number }>()
   readonly #candidates = new Map<string, number>()
   #useCount = 0
   #pauseEnd = 0
 
-  constructor(session: MysqlSession) {
+  /** @param runTrusted sends a text whose semicolons need not turn multiple statements off. */
+  constructor(session: MysqlSession, runTrusted: (text: string) => Promise<unknown>) {
+    this.#runTrusted = runTrusted
     this.#session = session
   }
 
@@ -60,7 +64,9 @@ export class PreparedStatements {
     try {
       if (!(await this.#makeRoom()) || !(await this.#serverHasRoom())) return this.#pause()
       const name = `settee_${hash('sha256', sql).slice(0, 24)}`
-      await this.#session.run(`PREPARE ${name} FROM ?`, [sql])
+      await this.#runTrusted(
+        `PREPARE ${name} FROM ${writeLiteral(sql, await this.#session.state())}`,
+      )
       this.#prepared.set(sql, { name, lastUse: this.#useCount })
     } catch (error) {
       if (this.#session.isClosed) throw error

@@ -59,7 +59,10 @@ export class StatementBatcher {
   constructor(session: MysqlSession, multi: MultiStatements | undefined) {
     this.#session = session
     this.#multi = multi
-    this.prepared = new PreparedStatements(session)
+    this.prepared = new PreparedStatements(
+      session,
+      (text) => multi?.run(text, []) ?? session.run(text),
+    )
   }
 
   /** Whether the next batch can share a round trip, and may contain the application's statement. */
@@ -72,7 +75,8 @@ export class StatementBatcher {
   async run(statements: readonly InternalStatement[]): Promise<RawResult[]> {
     const state = await this.#session.state()
     for (const { sql, isRecurring } of statements)
-      if (isRecurring && this.prepared.noteUse(sql)) await this.prepared.prepare(sql)
+      if (isRecurring && state.changedSettings.length === 0 && this.prepared.noteUse(sql))
+        await this.prepared.prepare(sql)
     const results: JoinedResult[] = []
     while (results.length < statements.length) {
       const start = results.length
