@@ -127,6 +127,7 @@ export class Mysql2Call implements StatementCall {
     const command = this.#command
     // A prepared statement gives its values other types than their literals have.
     if (!isQuery(command) || state.hasNoBackslashEscapes) return undefined
+    if (state.changedSettings.length > 0) return undefined
     if (command._queryOptions.timeout || command._queryOptions.attributes) return undefined
     const write = (value: unknown): string => this.#session.write(value, state)
     const text = values.length === 0 ? sql : writeValues(sql, values, state, write)

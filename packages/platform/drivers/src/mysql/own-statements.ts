@@ -91,17 +91,22 @@ export abstract class InternalSession implements ApplicationSession {
     return undefined
   }
 
-  async enableBatcher(): Promise<void> {
+  async enableBatcher(allowsProxy: boolean): Promise<void> {
     const { handshake } = this
+    if (handshake !== undefined && (allowsProxy || (await this.#isFromServer(handshake))))
+      this.batcher = new StatementBatcher(this, this.multiStatements)
+  }
+
+  async #isFromServer({ connectionId, serverVersion }: Handshake): Promise<boolean> {
     // MariaDB's handshake may have a prefix.
-    if (!handshake?.serverVersion?.endsWith((await this.state()).version)) return
+    if (!serverVersion?.endsWith((await this.state()).version)) return false
     try {
-      // A proxy answers a plain CONNECTION_ID() itself.
+      // A proxy may answer CONNECTION_ID() itself.
       const { rows } = await this.run('SELECT @@pseudo_thread_id')
-      if (Number(rows[0]?.[0]) === handshake.connectionId)
-        this.batcher = new StatementBatcher(this, this.multiStatements)
+      return Number(rows[0]?.[0]) === connectionId
     } catch (error) {
       if (this.isClosed) throw error
+      return false
     }
   }
 

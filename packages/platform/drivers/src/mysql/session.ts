@@ -115,8 +115,8 @@ export interface ApplicationSession extends MysqlSession {
   readonly hasOwnLast: boolean
   /** Changes whenever the application's transaction may have ended, or gone back to a savepoint. */
   readonly transactionEpoch: number
-  /** Sets {@link batcher}, unless the connection leads to a proxy. */
-  enableBatcher?(): Promise<void>
+  /** Sets {@link batcher}, unless the connection leads to a proxy and that is not allowed. */
+  enableBatcher?(allowsProxy: boolean): Promise<void>
 }
 
 /**

@@ -3,7 +3,7 @@
  * statements after the first failure, so a COMMIT can safely follow a write.
  *
  * A proxy may route a text by its first statement, or move a session to another connection. So the
- * batcher is used only if the server itself has answered the handshake.
+ * batcher is by default used only if the server itself has answered the handshake.
  */
 import { PreparedStatements } from './prepared-statements.ts'
 import { settingsToOverride } from './session-state.ts'

@@ -381,9 +381,9 @@ class MysqlAtConnection implements AtConnection {
         return { undo: [] }
       }
     }
-    if (environment.usesBatcher && !this.#hasTriedBatcher) {
+    if (environment.preparedStatements && !this.#hasTriedBatcher) {
       this.#hasTriedBatcher = true
-      await session.enableBatcher?.()
+      await session.enableBatcher?.(environment.preparedStatements === true)
     }
     const execution: Execution = {
       environment,

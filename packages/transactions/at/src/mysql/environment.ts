@@ -16,8 +16,7 @@ export interface AtEnvironment extends BranchEnvironment {
    * refuses all changes on this resource.
    */
   readonly lookAhead?: OwnConnections
-  /** The option `preparedStatements`. */
-  readonly usesBatcher?: boolean
+  readonly preparedStatements?: boolean | 'auto'
   /** Plans the statements of a text; throws SETTEE_TX_UNSUPPORTED_SQL. */
   readonly planOf: (text: string, mode: MysqlMode) => readonly Plan[]
 }

@@ -37,6 +37,7 @@ import {
   atOption,
   branchEnvironmentOf,
   createAtResource,
+  preparedStatementsOf,
   rollbackLockTimeoutOf,
   tableTtlOf,
   type AtOptions,
@@ -269,7 +270,7 @@ function createEnvironment(
     }),
     routines: createRoutineCache({ ttlMs, maxNames: 10_000, clock }),
     undoTable,
-    usesBatcher: options.preparedStatements !== false,
+    preparedStatements: preparedStatementsOf(options),
     planOf: createPlanner(atOption('maxPlans', options.maxPlans, 2000, countRange), analyzeMysql),
   }
 }
