@@ -96,6 +96,7 @@ export interface Mysql2Config {
   readonly database?: string | undefined
   /** A custom formatter. If it is set, the meaning of the placeholders is unknown. */
   readonly queryFormat?: unknown
+  readonly compress?: boolean
   readonly clientFlags?: number
   /** A connected socket, or a function that creates one. */
   readonly stream?: unknown
@@ -114,7 +115,12 @@ export interface QueryFactory {
 /** A connection of the callback API; the promise API keeps one in `connection`. */
 export interface Mysql2Connection extends EventEmitter {
   readonly config: Mysql2Config
-  readonly stream: { readonly destroyed: boolean; ref(): void; unref(): void }
+  readonly stream: {
+    readonly destroyed: boolean
+    readonly bytesRead?: number
+    ref(): void
+    unref(): void
+  }
   readonly _handshakePacket?: { readonly connectionId: number; readonly serverVersion: string }
   /** The pool that owns the connection, if any. */
   readonly _pool?: unknown

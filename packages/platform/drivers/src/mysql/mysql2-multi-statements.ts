@@ -35,7 +35,18 @@ export class Mysql2MultiStatements implements MultiStatements {
     this.#link = link
     this.run = link.run
     this.#isAlwaysOn = ((link.connection.config.clientFlags ?? 0) & multiStatementsFlag) !== 0
-    this.isOn = this.#isAlwaysOn
+    // With compression, the driver prints a warning for the packets of each further result.
+    const { compress } = link.connection.config
+    this.isOn = this.#isAlwaysOn && !compress
+    if (compress) this.#remainingPause = Infinity
+  }
+
+  get receivedBytes(): number {
+    return this.#link.connection.stream.bytesRead ?? 0
+  }
+
+  get isPaused(): boolean {
+    return this.#link.connection._paused === true
   }
 
   async turnOn(): Promise<void> {

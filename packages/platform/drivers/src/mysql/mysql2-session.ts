@@ -62,7 +62,7 @@ export class Mysql2Session extends InternalSession {
       connection,
       send: (command) => this.#sendUnguarded(command),
       watch: (work) => this.watch(work),
-      run: (text, results) => this.runBatch(() => this.runText(text, results)),
+      run: (text, results) => this.runBatch(results, () => this.runText(text, results)),
     })
   }
 

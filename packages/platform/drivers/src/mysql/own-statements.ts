@@ -10,6 +10,7 @@
  */
 import { refuse } from '../refuse.ts'
 import { inDriver } from '../watch-statement.ts'
+import { createBatchWatchdog } from './batch-watchdog.ts'
 import {
   changesDatabaseOrMode,
   dependsOnSettings,
@@ -25,6 +26,7 @@ import type {
   BoundValue,
   ChangedSetting,
   MysqlAddress,
+  MysqlSession,
   RawResult,
   SessionState,
 } from './session.ts'
@@ -37,6 +39,9 @@ export interface Handshake {
   readonly serverVersion: string | undefined
 }
 
+const idleSql = `SELECT 1 FROM information_schema.PROCESSLIST
+WHERE ID = ? AND @@hostname = ? AND COMMAND = 'Sleep' AND TIME >= 2`
+
 /** A period during which the session's database and sql_mode are known to be unchanged. */
 interface ParsingEpoch {
   /** Undefined if the state was not read during this period. */
@@ -48,6 +53,9 @@ export abstract class InternalSession implements ApplicationSession {
   batcher: StatementBatcher | undefined
   protected readonly multiStatements: MultiStatements | undefined
   #hasOwnLast = false
+  /** The results so far of the running batch. */
+  #batchResults: readonly unknown[] | undefined
+  #watchBatch: (() => void) | undefined
   #mayHaveSetIsolation = false
   #state: SessionState | undefined
   #epoch: ParsingEpoch = {}
@@ -91,32 +99,51 @@ export abstract class InternalSession implements ApplicationSession {
     return undefined
   }
 
-  async enableBatcher(allowsProxy: boolean): Promise<void> {
+  async enableBatcher(allowsProxy: boolean, runElsewhere: MysqlSession['run']): Promise<void> {
     const { handshake } = this
-    if (handshake !== undefined && (allowsProxy || (await this.#isFromServer(handshake))))
-      this.batcher = new StatementBatcher(this, this.multiStatements)
+    if (handshake === undefined) return
+    const hostname = await this.#identifyServer(handshake)
+    if (hostname === undefined && !allowsProxy) return
+    this.batcher = new StatementBatcher(this, this.multiStatements)
+    if (hostname === undefined) return
+    this.#watchBatch = createBatchWatchdog({
+      readProgress: () => (this.#batchResults ? this.multiStatements!.receivedBytes : undefined),
+      isIdleOnServer: async () =>
+        this.#batchResults!.length > 0 &&
+        !this.multiStatements!.isPaused &&
+        (await runElsewhere(idleSql, [handshake.connectionId, hostname])).rows.length > 0,
+      destroy: () => this.destroy(),
+    })
   }
 
-  async #isFromServer({ connectionId, serverVersion }: Handshake): Promise<boolean> {
+  /** Returns the server's host name, or undefined if a proxy has sent the handshake. */
+  async #identifyServer({ connectionId, serverVersion }: Handshake): Promise<string | undefined> {
     // MariaDB's handshake may have a prefix.
-    if (!serverVersion?.endsWith((await this.state()).version)) return false
+    if (!serverVersion?.endsWith((await this.state()).version)) return undefined
     try {
       // A proxy may answer CONNECTION_ID() itself.
-      const { rows } = await this.run('SELECT @@pseudo_thread_id')
-      return Number(rows[0]?.[0]) === connectionId
+      const [id, hostname] = (await this.run('SELECT @@pseudo_thread_id, @@hostname')).rows[0]!
+      return Number(id) === connectionId ? String(hostname) : undefined
     } catch (error) {
       if (this.isClosed) throw error
-      return false
+      return undefined
     }
   }
 
-  protected async runBatch(send: () => Promise<unknown>): Promise<void> {
+  protected async runBatch(
+    results: readonly unknown[],
+    send: () => Promise<unknown>,
+  ): Promise<void> {
     this.#hasOwnLast = true
+    this.#batchResults = results
+    this.#watchBatch?.()
     try {
       await inDriver(send)
     } catch (error) {
       this.forgetState()
       throw error
+    } finally {
+      this.#batchResults = undefined
     }
   }
 

@@ -116,7 +116,7 @@ export interface ApplicationSession extends MysqlSession {
   /** Changes whenever the application's transaction may have ended, or gone back to a savepoint. */
   readonly transactionEpoch: number
   /** Sets {@link batcher}, unless the connection leads to a proxy and that is not allowed. */
-  enableBatcher?(allowsProxy: boolean): Promise<void>
+  enableBatcher?(allowsProxy: boolean, runElsewhere: MysqlSession['run']): Promise<void>
 }
 
 /**

@@ -31,6 +31,9 @@ export interface JoinedResult extends RawResult {
 /** What a driver offers to send several statements in one text. */
 export interface MultiStatements {
   readonly isOn: boolean
+  readonly receivedBytes: number
+  /** Whether the application has paused the connection. */
+  readonly isPaused: boolean
   /** Asks the server to accept them. It may stay off. */
   turnOn(): Promise<void>
   /** @param results receives the result of each statement that succeeds. */

@@ -19,6 +19,7 @@ import {
   errnoOf,
   rollbackSql,
   ServerStatus,
+  withSession,
   type ApplicationSession,
   type AtConnection,
   type SessionState,
@@ -383,7 +384,9 @@ class MysqlAtConnection implements AtConnection {
     }
     if (environment.preparedStatements && !this.#hasTriedBatcher) {
       this.#hasTriedBatcher = true
-      await session.enableBatcher?.(environment.preparedStatements === true)
+      await session.enableBatcher?.(environment.preparedStatements === true, (sql, values) =>
+        withSession(environment.lookAhead!, (other) => other.run(sql, values)),
+      )
     }
     const execution: Execution = {
       environment,

@@ -7,6 +7,7 @@ import { createMemoryJournal } from '@settee/journal/internal'
 import { processLogger, systemClock } from '@settee/kit'
 import type { TestMysql } from '@settee/test-support/mysql'
 import { startRelay, type RelayFilter } from '@settee/test-support/relay'
+import { until } from '@settee/test-support/until'
 import { createTx } from '@settee/tx'
 import { createTxServer } from '@settee/tx/internal/server'
 import * as mariadb from 'mariadb'
@@ -39,6 +40,7 @@ export async function openBank(t: TestContext, server: TestMysql, options: BankO
   const { coordinator, tx, skipTime } = await startCoordinator()
   t.after(async () => {
     for (const one of [admin, client, other]) one.destroy()
+    await until(() => coordinator.state.transactions.size === 0)
     await tx.close()
     await coordinator.stop()
   })
@@ -90,7 +92,13 @@ export async function openBank(t: TestContext, server: TestMysql, options: BankO
 async function startCoordinator() {
   const log = { ...processLogger, info() {}, warn() {} }
   const journal = createMemoryJournal()
-  const coordinator = createTxServer({ port: 0, journal, onFailed: assert.ifError, log })
+  const coordinator = createTxServer({
+    port: 0,
+    phaseTwo: { cleanUpPeriodMs: 0 },
+    journal,
+    onFailed: assert.ifError,
+    log,
+  })
   await coordinator.start()
   const tx = createTx({ applicationId: 'bank', address: coordinator.address, log })
   // Only AT mode gets this clock. A skip ends its pauses, and confirms the versions of tables.

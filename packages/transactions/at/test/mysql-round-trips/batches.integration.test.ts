@@ -13,20 +13,33 @@ const open = (t: TestContext, options: BankOptions = {}) =>
 const isPrepared = (requests: string[]): boolean => requests.join().includes('EXECUTE settee_')
 const unbatchedTrips = isMariadb ? 4 : 8
 
-for (const compress of [false, true]) {
-  test(`a change takes three round trips, and a prepared UPDATE four (compress: ${compress})`, async (t) => {
-    const { client, warmUp, record, run } = await open(t, { connection: { compress } })
-    assert.equal((await warmUp()).length, 3)
-    const count = async (work) => (await record(() => run(work))).length
-    assert.equal(
-      await count(() => client.query('INSERT INTO account (id, money) VALUES (3, 0)')),
-      3,
-    )
-    assert.equal(await count(() => client.query('DELETE FROM account WHERE id = 3')), 3)
-    await run(() => client.execute(pay, [1, 1]))
-    assert.equal(await count(() => client.execute(pay, [1, 2])), 4)
-  })
-}
+test('a change takes three round trips, and a prepared UPDATE four', async (t) => {
+  const { client, warmUp, record, run } = await open(t)
+  assert.equal((await warmUp()).length, 3)
+  const count = async (work) => (await record(() => run(work))).length
+  assert.equal(await count(() => client.query('INSERT INTO account (id, money) VALUES (3, 0)')), 3)
+  assert.equal(await count(() => client.query('DELETE FROM account WHERE id = 3')), 3)
+  await run(() => client.execute(pay, [1, 1]))
+  assert.equal(await count(() => client.execute(pay, [1, 2])), 4)
+})
+
+test('a compressed connection gets no batches', async (t) => {
+  const { warmUp } = await open(t, { connection: { compress: true } })
+  assert.equal((await warmUp(undefined, 2)).length, unbatchedTrips)
+})
+
+test('a batch that the server abandons, as after KILL QUERY, ends its connection', async (t) => {
+  const { client, filters, warmUp, run } = await open(t)
+  await warmUp(undefined, 1)
+  filters.response = (bytes) => {
+    filters.response = () => undefined
+    return bytes.subarray(0, 4 + bytes[0])
+  }
+  await assert.rejects(
+    run(() => client.query(pay, [1, 1])),
+    { code: 'PROTOCOL_CONNECTION_LOST' },
+  )
+})
 
 test('results and errors are those of a statement that is sent alone', async (t) => {
   const outcomes = []
@@ -63,7 +76,7 @@ test('the COMMIT does not run if the undo log cannot be written', async (t) => {
 })
 
 test('the application still cannot send several statements in one text', async (t) => {
-  const two = 'DO 0; UPDATE account SET money = 0'
+  const two = 'SELECT 0; UPDATE account SET money = 0'
   for (const send of [
     ({ client }) => client.query(two),
     ({ client }) => client.query('DO 0\u013b DO 0'),
@@ -85,7 +98,10 @@ for (const driver of ['mysql2', 'mariadb'] as const) {
     const { client, database, warmUp, rollBack, money } = await open(t, { driver })
     for (const change of [
       () => client.reset(),
-      () => (driver === 'mysql2' || isMariadb ? client.changeUser({ database }) : undefined),
+      () =>
+        driver === 'mysql2' || isMariadb
+          ? client.changeUser({ database, user: server.user, password: server.password })
+          : undefined,
       () => client.query('USE mysql'),
       () => client.query("SET sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES', sql_select_limit = 0"),
       (name) => name && client.query(`DEALLOCATE PREPARE ${name}`),
