@@ -122,8 +122,8 @@ function openClient(t: TestContext, address: string) {
 export interface HeldWrite {
   /** Breaks the connection on the application's side only. */
   disconnect(this: void): void
-  /** Lets the statement reach the server, and waits until that is idle again. */
-  deliver(mode?: 'no response'): Promise<void>
+  /** Lets the statement reach the server, and waits for the response, which it drops. */
+  deliver(): Promise<void>
 }
 
 /** A relay to the database, which can hold back a statement. */
@@ -131,7 +131,6 @@ async function startWire(t: TestContext, port: number) {
   const idle = Buffer.from('Z\0\0\0\u0005I')
   let wanted: { text: string; resolve(write: HeldWrite): void } | undefined
   const held = new Map<object, Buffer[]>()
-  const muted = new Set<object>()
   const relay = await startRelay(t, port, {
     endDelayMs: Infinity,
     onConnection({ client, target }) {
@@ -141,12 +140,10 @@ async function startWire(t: TestContext, port: number) {
     filterRequest(bytes, { client, target }) {
       if (wanted !== undefined && bytes.includes(wanted.text)) {
         held.set(client, [])
-        const deliver = (mode?: string): Promise<void> =>
+        const deliver = (): Promise<void> =>
           new Promise((resolve) => {
             target.on('data', (response: Buffer) => response.includes(idle) && resolve())
             target.write(Buffer.concat(held.get(client)!))
-            if (mode !== undefined) muted.add(client)
-            else if (!client.destroyed) held.delete(client)
           })
         // The driver may send the rest of its pipeline in this turn of the event loop.
         setImmediate(wanted.resolve, { disconnect: () => client.destroy(), deliver })
@@ -155,7 +152,7 @@ async function startWire(t: TestContext, port: number) {
       return held.get(client)?.push(bytes) ? undefined : bytes
     },
     filterResponse(bytes, { client }) {
-      return muted.has(client) ? undefined : bytes
+      return held.has(client) ? undefined : bytes
     },
   })
   return {

@@ -43,7 +43,7 @@ describe('failures of lock first on PostgreSQL', () => {
 
     test(`${driver}: a write whose response is lost rolls the transaction back`, async (t) => {
       const f = await open(t, { driver })
-      const run = runWithFault(f, (write) => write.deliver('no response').then(write.disconnect))
+      const run = runWithFault(f, (write) => write.deliver().then(write.disconnect))
       await assert.rejects(run, { code: 'SETTEE_TX_ROLLED_BACK' })
       await waitForCleanUp(f)
       assert.deepEqual([await f.money(1), await f.money(2)], [100, 100])
