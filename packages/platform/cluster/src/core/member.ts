@@ -39,6 +39,7 @@ export interface MemberPorts {
    */
   onIteration(failure?: Error): void
   onLead(epoch: number): void
+  onRenewed?(): void
 }
 
 export interface MemberOptions {
@@ -51,14 +52,14 @@ export interface MemberOptions {
   /** A batch that the node knew to be durable before its restart, and has just verified. */
   readonly durableBatch: number
   readonly history: number
-  /** How often a follower reads the journal. It must be below a fifth of the lease. Default 40. */
-  readonly pollMs?: number | undefined
+  /** Returns the time until a follower's next read, at most a quarter of the lease. Default 40. */
+  readonly readPollMs?: (() => number | undefined) | undefined
   /** If set, it decides when to claim, in place of suspicion and `isBehind`. */
   readonly succession?: Succession | undefined
 }
 
 const defaultPollMs = 40
-const beatsPerLease = 5
+export const beatsPerLease = 5
 /**
  * For how many lease periods a node stays suspected of being dead. If this node could not claim the
  * lease in that time, it must not act on the outdated suspicion hours later.
@@ -90,6 +91,7 @@ export class Member {
   #leaderActivity = ''
   #silentMs = 0
   #seenAtMs = 0
+  #pollMs = 0
 
   constructor(ports: MemberPorts, options: MemberOptions) {
     this.#ports = ports
@@ -106,6 +108,11 @@ export class Member {
   /** Marks a node as probably dead, so that this node need not wait for its lease to expire. */
   suspect(id: string): void {
     this.#suspicion = { id, untilMs: this.#ports.now() + suspicionLeases * this.#options.leaseMs }
+  }
+
+  /** Makes the next renewal due, but leaves half a beat interval after the last one for batches. */
+  renewEarly(): void {
+    this.#nextBeatMs -= this.#beatMs / 2
   }
 
   /**
@@ -153,7 +160,7 @@ export class Member {
     const { id, succession } = this.#options
     if (succession !== undefined && view.leader !== id)
       await succession.follow(this.#ports.engine, view, this.#ports.now())
-    if (!this.#mayClaim(view)) return this.#options.pollMs ?? defaultPollMs
+    if (!this.#mayClaim(view)) return this.#planPoll()
     const claimedLease = await this.#claim(view)
     if (claimedLease === undefined) return 0
     await this.#catchUp(claimedLease.last)
@@ -161,6 +168,13 @@ export class Member {
     succession?.onLead()
     this.#ports.onLead(claimedLease.epoch)
     return 0
+  }
+
+  /** However rarely a follower polls, it reads the lease when that expires. */
+  #planPoll(): number {
+    const { leaseMs, readPollMs } = this.#options
+    const untilExpiryMs = Math.max(leaseMs - (this.#silentMs % leaseMs), defaultPollMs)
+    return (this.#pollMs = Math.min(readPollMs?.() ?? defaultPollMs, untilExpiryMs))
   }
 
   #mayClaim(view: LeaseView): boolean {
@@ -202,6 +216,7 @@ export class Member {
     if (this.#isInDoubt) return
     this.checkpoint = checkpoint
     this.#renew(sentMs)
+    this.#ports.onRenewed?.()
     const { succession } = this.#options
     if (succession === undefined) return
     succession.readNotes(await this.#ports.engine.readLease(this.mark.number))
@@ -259,9 +274,9 @@ export class Member {
 
   #trackLeaderActivity(activity: string): void {
     const nowMs = this.#ports.now()
-    // A long gap between two reads counts as only one beat interval, because the database may have
-    // been paused, and then the leader could not renew its lease.
-    const gapMs = Math.min(nowMs - this.#seenAtMs, this.#beatMs)
+    // A long gap between two reads counts as only one beat or poll interval, because the database
+    // may have been paused, and then the leader could not renew its lease.
+    const gapMs = Math.min(nowMs - this.#seenAtMs, Math.max(this.#beatMs, this.#pollMs))
     this.#silentMs = activity === this.#leaderActivity ? this.#silentMs + gapMs : 0
     this.#leaderActivity = activity
     this.#seenAtMs = nowMs

@@ -8,6 +8,7 @@ import type { AppContext, Module, ModuleInstance, RunningModule } from '@settee/
 import type { ClusterWithTables } from '@settee/boot/internal/tables'
 import { createReplica } from '@settee/journal/internal'
 import { messageOf, Secret, stopAll, type Meter, type Service } from '@settee/kit/internal'
+import { firstCheckpointShare } from '../core/checkpoint-turns.ts'
 import { nameJournal } from '../server/database/causes.ts'
 import type { JournalPlace } from '../server/database/databases.ts'
 import { openJournalEngine } from '../server/engine/sql-engine.ts'
@@ -39,8 +40,6 @@ export interface PartitionCluster extends ClusterWithTables {
   readonly partition: number
 }
 
-/** A standby reads less often than the main journal's followers, because nobody reads its state. */
-const pollsPerLease = 6
 const stopLimitMs = 10_000
 
 export class PartitionReplica {
@@ -140,7 +139,11 @@ export class PartitionReplica {
       id: this.#id,
       secret: randomBytes(32).toString('base64'),
       leaseMs: lease,
-      pollMs: lease / pollsPerLease,
+      cadence: node.cadence,
+      // Nobody reads a standby's state, so it does not poll more often under load.
+      readPollMs: () => node.cadence?.maxPollMs,
+      checkpointTurns: node.databases.checkpointTurns,
+      firstCheckpointShare: firstCheckpointShare(partition),
       checkpointBytes: settings['checkpoint-size'],
       acceptedLoss: this.#options.acceptedLoss,
       presumesLoss: settings['accept-loss'] > 0,

@@ -17,6 +17,7 @@ import type { ClusterNode, ClusterPeer } from '@settee/boot/internal'
 import type { Secret } from '@settee/kit/internal'
 import type { Origin } from '@settee/wire/internal'
 import { readChannelBinding } from '@settee/wire/internal/channel-binding'
+import type { WriteNotice } from '../core/cadence.ts'
 import type { Checks } from '../core/fitness.ts'
 import type { Cause } from '../server/database/health.ts'
 
@@ -61,6 +62,8 @@ export interface Status extends Pick<ClusterPeer, 'version' | 'batch'> {
   readonly checks?: Checks
   /** The problems of the node's databases. Absent from nodes of earlier releases. */
   readonly causes?: readonly Cause[]
+  /** It counts only if the node leads. Absent with Raft, and from nodes of earlier releases. */
+  readonly writes?: WriteNotice | undefined
   /** The ids of lost nodes that an operator has removed. */
   readonly forgotten: readonly string[]
   /** @format The nodes that this node can reach. */

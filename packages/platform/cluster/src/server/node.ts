@@ -15,6 +15,7 @@ import { lockDir } from '@settee/journal/internal'
 import type { TableDatabase } from '@settee/journal/internal/tables'
 import { isSetteeError, Secret, sleep } from '@settee/kit/internal'
 import { adviseOnTls, formatAddress, parseAddress, type Origin } from '@settee/wire/internal'
+import { Cadence } from '../core/cadence.ts'
 import type { LeaseView } from '../core/engine.ts'
 import { isEngineUnavailable, outdated } from '../core/reading.ts'
 import { acceptsTakeover, takeoverAddress, type Succession } from '../core/succession.ts'
@@ -52,6 +53,8 @@ const responseDelayMs = 50
 const leaderlessLeases = 3
 /** A status message has at most 64 KiB. */
 const maxReportedCauses = 16
+/** Even with a long lease, a follower soon notices that it has lost its database. */
+const maxIdlePollMs = 500
 
 export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView {
   readonly self = { id: randomBytes(8).toString('hex'), address: '' }
@@ -61,6 +64,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   readonly databases: Databases
   /** Undefined with Raft. */
   readonly place: JournalPlace | undefined
+  /** Undefined with Raft. */
+  readonly cadence: Cadence | undefined
   /** Set if the newest process takes over. The node then has no peers. */
   readonly succession: Succession | undefined
   readonly risks: RiskWatch
@@ -98,6 +103,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     this.engineAddress = raft ? { ...raft.address, ignored: [] } : parseEngineAddress(url.reveal())
     this.databases = databases
     this.place = raft ? undefined : databases.locate(url.reveal())
+    const cadence = (this.cadence = raft ? undefined : new Cadence(clock, settings.lease))
     this.fitness = new FitnessWatch(ctx, this)
     this.channels = new Channels(ctx, this, settings)
     this.#peers = new Peers(ctx, this, settings.lease)
@@ -106,6 +112,11 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
       secret: randomBytes(32).toString('base64'),
       leaseMs: settings.lease,
       succession,
+      cadence,
+      readPollMs: () =>
+        cadence?.isLeaderIdle ? Math.min(cadence.maxPollMs, maxIdlePollMs) : undefined,
+      onWritten: (isRenewal) => void (cadence?.onOwnWrite(isRenewal) && this.announce()),
+      checkpointTurns: databases.checkpointTurns,
       checkpointBytes: settings['checkpoint-size'],
       acceptedLoss: settings['accept-loss'],
       clock,
@@ -370,7 +381,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     const problem = ctx.notReadyReasons()[0]?.message ?? this.fitness.problem ?? ''
     const [{ version }, { checks }] = [ctx.identity, this.fitness]
     const causes = this.databases.listCauses().slice(0, maxReportedCauses)
-    return { version, epoch, batch, lag, problem, checks, causes, doors: listenersOf(ctx) }
+    const writes = this.cadence?.notice
+    return { version, epoch, batch, lag, problem, checks, causes, writes, doors: listenersOf(ctx) }
   }
 
   onRound(): void {
@@ -386,7 +398,9 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   }
 
   /** Lets a node learn of a new leader even if it cannot reach the database. */
-  onStatus({ id, address }: ClusterNode, { epoch }: Status): void {
+  onStatus({ id, address }: ClusterNode, { epoch, writes }: Status): void {
+    const isFromLeader = epoch > 0 && id === this.#leaseHolder.id
+    if (isFromLeader && writes && this.cadence?.onNotice(writes)) this.journals.wake()
     if (epoch <= this.#leaseHolder.epoch) return
     this.#onLease({ id, address, epoch })
     if (this.epoch > 0) this.journals.end(outdated(`the node at ${address} has taken the lead`))
@@ -418,6 +432,10 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     const previousLease = this.#leaseHolder
     this.#leaseHolder = holder
     if (holder.id === previousLease.id) return
+    if (this.cadence?.isLeaderIdle) {
+      this.cadence.isLeaderIdle = false
+      this.journals.wake()
+    }
     for (const socket of this.#tunnels) socket.destroy()
     if (holder.id !== '' && holder.id !== this.self.id) {
       this.#options.ctx.log.info(`the node at ${holder.address} leads, in epoch ${holder.epoch}`)

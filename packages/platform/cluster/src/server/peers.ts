@@ -144,7 +144,10 @@ export class Peers {
 
   /** Sends the status to all peers now, without waiting for their next round. */
   announce(): void {
-    for (const socket of this.#subscribers) writeMessage(socket, this.#buildStatus())
+    let status: Status | undefined
+    // A frozen peer reads nothing.
+    for (const socket of this.#subscribers)
+      if (!socket.writableNeedDrain) writeMessage(socket, (status ??= this.#buildStatus()))
   }
 
   addPeer(node: IntroducedNode): void {

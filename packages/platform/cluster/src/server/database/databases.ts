@@ -3,6 +3,7 @@
  * server is current, and which commits it has confirmed.
  */
 import type { Logger } from '@settee/kit/internal'
+import { CheckpointTurns } from '../../core/checkpoint-turns.ts'
 import { WatermarkMemory } from '../journal/watermark-memory.ts'
 import { parseEngineAddress } from './address.ts'
 import type { Cause } from './health.ts'
@@ -20,6 +21,7 @@ export class Databases {
   /** Set by each node. Without it, nothing is monitored. */
   getLog: (() => Logger) | undefined
   readonly watermarks: WatermarkMemory = new WatermarkMemory()
+  readonly checkpointTurns: CheckpointTurns = new CheckpointTurns()
   readonly #maxConnections: number | undefined
   readonly #owners = new Map<string, DatabaseOwner>()
   readonly #monitors: DatabaseMonitor[] = []

@@ -3,6 +3,7 @@ import type { MachineSource } from '@settee/journal/internal'
 import { messageOf, type Clock, type Logger } from '@settee/kit/internal'
 import { decodeCheckpoint, dropBefore, encodeCheckpoint } from '../../core/checkpoint.ts'
 import { writeSnapshot, type Checkpoint, type Snapshot } from '../../core/checkpoint.ts'
+import { CheckpointTurns } from '../../core/checkpoint-turns.ts'
 import type { Batch, CheckpointEngine, Engine, Position } from '../../core/engine.ts'
 import type { Member } from '../../core/member.ts'
 import { fenceCheckpoints, type WriteFence } from '../../core/write-fence.ts'
@@ -25,6 +26,10 @@ export interface CheckpointOptions {
   readonly openEngine: (user: 'member' | 'checkpoint') => Promise<Engine>
   /** The minimum growth of the log between two checkpoints, in bytes. */
   readonly checkpointBytes: number
+  /** The part of that growth after which the first checkpoint is taken. Default 1. */
+  readonly firstCheckpointShare?: number
+  /** Shared by the journals of a node. */
+  readonly checkpointTurns?: CheckpointTurns
   /**
    * Builds and writes snapshots in a worker thread, because a leader that blocks its event loop
    * could lose the lease.
@@ -56,6 +61,8 @@ export class Checkpoints {
   readonly #options: CheckpointOptions
   readonly #readFence: () => WriteFence
   readonly #stopController = new AbortController()
+  readonly #turns: CheckpointTurns
+  #needsTurn = false
   #currentText = ''
   #current = decodeCheckpoint('')
   #stateBytes = 0
@@ -73,6 +80,7 @@ export class Checkpoints {
   constructor(options: CheckpointOptions, readFence: () => WriteFence) {
     this.#readFence = readFence
     this.#options = options
+    this.#turns = options.checkpointTurns ?? new CheckpointTurns()
   }
 
   /** The approximate number of bytes that a node reads at its start. */
@@ -108,11 +116,16 @@ export class Checkpoints {
   }
 
   /**
-   * Repeats what has failed even in an idle journal, so that the failure ends with its cause.
+   * Even in an idle journal, takes a checkpoint that has waited for its turn, and repeats what has
+   * failed, so that the failure ends with its cause.
    * @param writeBatch makes a checkpoint possible, whose parts need a batch number of their own.
    */
   retryIfDue(writeBatch: () => void): void {
     const nowMs = this.#options.clock.monotonic()
+    if (this.#needsTurn && this.#turns.request(this, nowMs)) {
+      this.#needsTurn = false
+      writeBatch()
+    }
     if (this.failure === undefined || this.#work !== undefined) return
     if (nowMs < Math.max(this.#retryAtMs, this.#retriedAtMs + retryMs)) return
     this.#retriedAtMs = nowMs
@@ -122,12 +135,15 @@ export class Checkpoints {
 
   /** To be called right after the streams have applied a batch. */
   takeIfDue(member: Member, epoch: number, streams: ReadonlyMap<string, Stream>): void {
-    const { clock, checkpointBytes } = this.#options
-    this.needsDurableState = false
-    if (this.#grownBytes < Math.max(checkpointBytes, this.#stateBytes)) return
+    const { clock, checkpointBytes, firstCheckpointShare = 1 } = this.#options
+    const share = this.#current.number === 0 ? firstCheckpointShare : 1
+    this.needsDurableState = this.#needsTurn = false
+    if (this.#grownBytes < Math.max(share * checkpointBytes, this.#stateBytes)) return
     const isBusy =
       this.#work !== undefined || (member.nextCheckpoint ?? member.checkpoint) !== this.#currentText
     if (isBusy || clock.monotonic() < this.#retryAtMs) return
+    this.#needsTurn = !this.#turns.request(this, clock.monotonic())
+    if (this.#needsTurn) return
     try {
       this.needsDurableState = streams
         .values()
@@ -142,6 +158,11 @@ export class Checkpoints {
     this.#stopController.abort()
     this.#engine?.close()
     await this.#work
+    this.#releaseTurn()
+  }
+
+  #releaseTurn(): void {
+    this.#turns.release(this, this.#options.clock.monotonic())
   }
 
   get #buildInWorker(): CheckpointOptions['buildInWorker'] {
@@ -155,6 +176,7 @@ export class Checkpoints {
       member.mark,
     ]
     const { terms } = this
+    this.#turns.take(this, this.#options.clock.monotonic())
     this.#coveredBytes = this.#grownBytes
     const buildInWorker = this.#buildInWorker
     const snapshots = baseCheckpoint.snapshots.filter(
@@ -181,6 +203,8 @@ export class Checkpoints {
       for (const { bytes, ...key } of inlineSnapshots) {
         snapshots.push(await writeSnapshot(engine, { ...key, number, epoch }, bytes))
       }
+      // An archive that is stalled must not delay the checkpoints of other journals.
+      this.#releaseTurn()
       // After a restart, no node can archive the records before the checkpoint any more.
       await Promise.all(
         Array.from(streams.values(), async ({ owner }) => owner?.beforeSnapshot?.()),
@@ -205,6 +229,7 @@ export class Checkpoints {
   }
 
   #onFailure(error: unknown): void {
+    this.#releaseTurn()
     if (this.#stopController.signal.aborted) return
     const { clock, log } = this.#options
     this.#failureCount++

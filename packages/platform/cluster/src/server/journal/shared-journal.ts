@@ -12,6 +12,7 @@ import {
 } from '@settee/journal/internal'
 import type { JournalCut, JournalGroup, JournalState, Leader } from '@settee/journal/internal'
 import { isSetteeError, type Meter, type SetteeError } from '@settee/kit/internal'
+import type { Cadence } from '../../core/cadence.ts'
 import { contradictsWatermark, decodeCheckpoint, readSnapshot } from '../../core/checkpoint.ts'
 import type { Batch, Engine, Position, LeaseView } from '../../core/engine.ts'
 import { Member, type MemberOptions, type MemberPorts } from '../../core/member.ts'
@@ -30,8 +31,10 @@ export interface SharedJournalOptions extends CheckpointOptions {
   /** The secret to store if this node is the first of its cluster. */
   readonly secret: string
   readonly leaseMs: number
-  /** See `MemberOptions`. */
-  readonly pollMs?: number
+  readonly readPollMs?: MemberOptions['readPollMs']
+  readonly cadence?: Cadence | undefined
+  /** Called on a leader after each renewal and batch, and when it stops leading. */
+  readonly onWritten?: (isRenewal: boolean) => void
   readonly succession?: MemberOptions['succession']
   /** The number of the loss of commits that an operator has accepted; 0 means none. */
   readonly acceptedLoss: number
@@ -80,6 +83,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
   #joined: PromiseWithResolvers<void> | undefined
   #onFlush: ReturnType<typeof measureFlushes> | undefined
   #wakeUp: (() => void) | undefined
+  #leaveCadence: (() => void) | undefined
   #hasNewWork = false
   #isStopping = false
   #hasDrainTimedOut = false
@@ -158,7 +162,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
    * also tried to claim the lease by then.
    */
   async join(address: string): Promise<void> {
-    const { id, leaseMs, pollMs } = this.#options
+    const { id, leaseMs, readPollMs, cadence } = this.#options
     const view = await verify(this.#engine, this.#durablePosition, contradictsWatermark)
     this.#options.onLeaseView(view)
     const { snapshots, terms = [], ...position } = decodeCheckpoint(view.checkpoint)
@@ -178,13 +182,21 @@ export class SharedJournal implements JournalGroup, StreamLog {
       id,
       address,
       leaseMs,
-      pollMs,
+      readPollMs,
       succession: this.#options.succession,
       mark: position,
       history,
       durableBatch: this.#durablePosition.number,
     }
     this.#member = new Member(this.#createMemberPorts(history), options)
+    this.#leaveCadence = cadence?.add({
+      renew: () => {
+        if (this.epoch === 0) return
+        this.#member!.renewEarly()
+        this.wake()
+      },
+      poll: () => void (this.epoch === 0 && this.wake()),
+    })
     this.#running = this.#member.run().catch((error: unknown) => this.end(error as Error))
     await joined.promise
   }
@@ -276,6 +288,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
       onLeaseView: (view) => this.#onLeaseView(view),
       onIteration: (failure) => this.#onIteration(failure),
       onLead: (epoch) => this.#onLead(epoch),
+      onRenewed: () => this.#options.onWritten?.(true),
     }
   }
 
@@ -337,6 +350,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
     this.flushCount++
     this.#onFlush?.({ length: bytes.length, firstIndex: 1, lastIndex: recordCount }, durationMs)
     for (const done of waiters) done()
+    this.#options.onWritten?.(false)
     if (this.#isStopping) return
     this.checkpoints.takeIfDue(this.#member!, this.epoch, this.#streams)
     if (this.checkpoints.needsDurableState) this.expedite()
@@ -388,11 +402,13 @@ export class SharedJournal implements JournalGroup, StreamLog {
     if (this.#member !== undefined) this.#member.isLeaving = true
     this.#engine.close()
     this.#linger.stop()
+    this.#leaveCadence?.()
     this.wake()
     this.#joined?.reject(notLeader())
     const waiters = this.#outbox.batches.splice(0).flatMap((pending) => pending.waiters)
     for (const { owner } of this.#streams.values()) owner?.onFollow?.(undefined)
     for (const done of waiters) done(notLeader())
+    if (this.epoch > 0) this.#options.onWritten?.(false)
   }
 
   async #waitAtMostOneLease(work: Promise<unknown> | undefined): Promise<void> {
