@@ -64,6 +64,8 @@ export const metrics = {
   maxMs: { unit: 'ms', higherIsBetter: false },
   electionTimeouts: { unit: 'election timeouts', higherIsBetter: false },
   corePercent: { unit: '% of a core', higherIsBetter: false },
+  statementsPerSecond: { unit: 'statements/s', higherIsBetter: false },
+  connectionsPerNode: { unit: 'connections', higherIsBetter: false },
   peakMiB: { unit: 'MiB', higherIsBetter: false },
   residentMiB: { unit: 'MiB', higherIsBetter: false },
   liveMiB: { unit: 'MiB', higherIsBetter: false },

@@ -9,6 +9,7 @@ import { cluster } from '../src/module.ts'
 import { TestCluster } from '../src/testing.ts'
 import { batchOf, JournalFixture, origin } from './support/fixture.ts'
 import { checkRules } from './support/rules.ts'
+import { createJournals, openLeaders } from './support/shared-fixture.ts'
 
 const server = await startPostgres()
 after(() => server.stop())
@@ -57,18 +58,26 @@ test('with a synchronous standby a cancelled wait confirms nothing, and a promot
   const [{ a, journal }, follower] = [await fixture.node(), await fixture.node()]
   const [engine, sql] = [await fixture.engine(), await fixture.sql(pair.primary.url)]
   assert.equal((await engine.findRisks()).length, 1)
-  await a.add('x')
+  const sharing = await openLeaders(createJournals(fixture, pair.url))
+  const lists = [a, ...sharing.map((one) => one.a)]
+  const addToAll = (word: string) => Promise.all(lists.map((list) => list.add(word)))
+  await addToAll('x')
   await pair.holdBack()
-  const doubtful = a.add('doubt')
+  const doubtful = addToAll('doubt')
   await until(async () => {
     await sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+    if (sharing.some((one) => one.journal.databaseProblem === undefined)) return false
     return journal.databaseProblem && (await engine.readLease(0)).last === 2
   })
   await follower.lookAgain()
-  for (const { words } of [a, follower.a]) assert.deepEqual(words, ['x'])
+  for (const { words } of [...lists, follower.a]) assert.deepEqual(words, ['x'])
   await pair.failOver()
   await doubtful
-  await a.add('y')
+  await addToAll('y')
+  for (const one of sharing) {
+    await one.journal.stop()
+    assert.deepEqual((await one.fixture.node()).a.words, ['x', 'doubt', 'y'])
+  }
   await journal.stop()
   await follower.a.add('z')
   assert.deepEqual(follower.a.words, ['x', 'doubt', 'y', 'z'])
@@ -85,12 +94,19 @@ test('commits that an asynchronous standby lost are reported on all nodes, until
   const [leader, follower] = [await fixture.leader(), await fixture.node()]
   const dying = await other.leader({ folder: 'kept' })
   assert.equal((await (await fixture.engine()).findRisks()).at(-1)?.kind, 'asynchronous')
-  for (const { a } of [leader, dying]) await a.add('x')
+  // These share their statements. Only the first two lose a batch.
+  const sharing = await openLeaders(createJournals(fixture, pair.url))
+  const spared = sharing.pop()!
+  for (const { a } of [leader, dying, spared]) await a.add('x')
   await pair.holdBack()
   for (const { a } of [leader, dying]) await a.add('lost')
+  await Promise.all(sharing.map(({ a }) => a.add('lost')))
   dying.journal.end(new Error('killed'))
   await pair.failOver()
-  for (const { ended } of [leader, follower]) assert.match((await ended).message, message)
+  await Promise.all([spared.a.add('y'), ...sharing.map(({ a }) => assert.rejects(a.propose('y')))])
+  assert.ok(spared.journal.fence.epoch > spared.journal.epoch)
+  for (const { ended } of [leader, follower, ...sharing])
+    assert.match((await ended).message, message)
   await assert.rejects(fixture.node({ acceptedLoss: 2 }), message)
   assert.deepEqual((await fixture.node({ acceptedLoss: 1 })).a.words, ['x'])
 

@@ -147,6 +147,15 @@ function checkFailures(url: string): void {
     assert.equal(await other, true)
   })
 
+  test('after a change of the server, the next call of each journal fails', async () => {
+    await using stack = new AsyncDisposableStack()
+    const journals = createJournals(stack, url)
+    const writers = await openWriters(journals)
+    journals[0]!.owner.generation++
+    await Promise.all(writers.map((one) => assert.rejects(writes.append(one), /has restarted/)))
+    assert.deepEqual(await Promise.all(writers.map(writes.append)), [true, true, true])
+  })
+
   for (const [passing, lost] of ['statement', 'answer'].entries()) {
     test(`if the ${lost} is lost, each batch is written once, and a renewal is in doubt`, async () => {
       await using stack = new AsyncDisposableStack()

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createManualClock, messageOf, processLogger, silentMeter } from '@settee/kit'
 import { away, instantEngine, pass, Tables } from '../../../test/support/core/tables.ts'
+import { CheckpointTurns } from '../../core/checkpoint-turns.ts'
 import { SharedJournal, type SharedJournalOptions } from './shared-journal.ts'
 
 const mebibyte = 2 ** 20
@@ -178,4 +179,29 @@ it('the lease is renewed while a batch waits for a connection, and the batch tak
   connection.onReady()
   await pass(clock, 0)
   assert.deepEqual([journal.batch, stream.durableIndex], [1, 2])
+})
+
+it('the checkpoints of a node take turns, also in idle journals and after a failure', async () => {
+  const clock = createManualClock()
+  const threads: PromiseWithResolvers<[]>[] = []
+  const buildInWorker = () => threads[threads.push(Promise.withResolvers()) - 1]!.promise
+  const options = {
+    clock,
+    buildInWorker,
+    checkpointBytes: 1,
+    checkpointTurns: new CheckpointTurns(),
+  }
+  const all = [new Tables(), new Tables(), new Tables()]
+  for (const tables of all) (await open(tables, options)).stream.append(Uint8Array.of(1))
+  for (const turn of [0, 1, 2]) {
+    await pass(clock, 2000)
+    assert.equal(threads.length, turn + 1)
+    if (turn === 1) threads[turn]!.reject(new Error('no memory'))
+    else threads[turn]!.resolve([])
+  }
+  await pass(clock, 400)
+  assert.deepEqual(
+    all.map((tables) => tables.readLease(0).checkpoint !== ''),
+    [true, false, true],
+  )
 })
