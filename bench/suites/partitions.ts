@@ -11,6 +11,7 @@ import { addRounds, inCountedTurns } from '@settee/bench/rounds'
 import manifest from '../package.json' with { type: 'json' }
 import { startCluster, type Cluster, type Operation, type Turn } from './partitions/cluster.ts'
 import { limitCpu } from './partitions/cpu-quota.ts'
+import { measureIdle } from './partitions/idle.ts'
 
 const coreShare = 0.25
 const fullPlan = { warmUpMs: 22_000, turnMs: 4000, roundCount: 5 }
@@ -38,11 +39,15 @@ const comparisons: Readonly<Record<string, (comparison: Comparison) => Promise<v
   },
   profile: writeProfiles,
 }
-const usualCases = ['workflows', 'quota', 'operations']
+const usualCases = ['workflows', 'quota', 'operations', 'idle']
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('partitions', options)
   for (const name of casesOf(options, [...usualCases, 'profile'], usualCases)) {
+    if (name === 'idle') {
+      await measureIdle(report, options)
+      continue
+    }
     // A case must not inherit the placement that the load of another has caused.
     await using stack = new AsyncDisposableStack()
     const clusters = [

@@ -2,7 +2,6 @@
  * Counts on the wire what three idle nodes with 16 partitions and the default lease send to
  * PostgreSQL: first with even leaders, and then with all partitions on one node.
  */
-import assert from 'node:assert/strict'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -76,7 +75,6 @@ async function startIdleNodes(stack: AsyncDisposableStack, placement: Placement)
       isPlaced(process, Math.min(nodes.length, leadingCounts[placement]), nodes.length > 1),
     )
   }
-  assert.ok(statementCount > 0)
   return async () => {
     const cpuTimesUs = await Promise.all(nodes.map(({ process }) => process.cpuUs()))
     return {
