@@ -89,7 +89,7 @@ it('the first batch after a renewal is announced, and a repeated notice changes 
     follower.onNotice(leader.notice),
     follower.isLeaderIdle,
   ]
-  assert.deepEqual(write(true), [true, true, true])
+  assert.deepEqual(write(true), [true, false, true])
   assert.deepEqual(write(false), [true, true, false])
   assert.deepEqual(write(false), [false, false, false])
   write(true)

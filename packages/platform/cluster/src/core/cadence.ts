@@ -77,7 +77,10 @@ export class Cadence {
     return true
   }
 
-  /** Takes a notice of the main leader, perhaps a repeated one. Returns whether it is new. */
+  /**
+   * Takes a notice of the main leader, perhaps a repeated one. After a renewal, all journals poll.
+   * Returns whether the notice is of another write, which only the main journal must read.
+   */
   onNotice(notice: WriteNotice): boolean {
     const hasRenewed = notice.renewals !== this.#notice.renewals
     if (!hasRenewed && notice.isIdle === this.#notice.isIdle) return false
@@ -87,7 +90,7 @@ export class Cadence {
       this.#noticedAtMs = this.#clock.monotonic()
       this.#pollAll(overdueBeats)
     }
-    return true
+    return !hasRenewed
   }
 
   #pollAll(beatsUntilNext: number): void {

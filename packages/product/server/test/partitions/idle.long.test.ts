@@ -16,16 +16,23 @@ test('three idle nodes with 16 partitions send at most 7.5 statements for each r
   let statementCount = 0
   const filterRequest = watchStatements(url, () => statementCount++)
   const relay = await startRelay(stack, port, { filterRequest })
-  const cluster = stack.use(new TestCluster(url.replace(`:${port}/`, `:${relay.port}/`), createControlPlane()))
+  const cluster = stack.use(
+    new TestCluster(url.replace(`:${port}/`, `:${relay.port}/`), createControlPlane()),
+  )
   const [node] = await startNodes(cluster, 3, { partitions: '16', 'cluster.lease': '1500ms' })
-  await until(async () => {
-    const { items } = await listPartitions(node!)
-    const served = items.filter(({ leader, standby, share }) => leader && standby && share)
-    return served.length >= 15 && new Set(served.map(({ leader }) => leader)).size === 3
-  }, { intervalMs: 200 })
+  await until(
+    async () => {
+      const { items } = await listPartitions(node!)
+      const served = items.filter(({ leader, standby, share }) => leader && standby && share)
+      return served.length >= 15 && new Set(served.map(({ leader }) => leader)).size === 3
+    },
+    { intervalMs: 200 },
+  )
   const sql = await connect(t, url)
   const readRenewals = async () =>
-    Number((await sql(`SELECT beat FROM settee_lease WHERE cluster = '${cluster.name}'`))[0]!['beat'])
+    Number(
+      (await sql(`SELECT beat FROM settee_lease WHERE cluster = '${cluster.name}'`))[0]!['beat'],
+    )
   // Moves that are still in progress, and a stalled machine, add statements.
   const ratios: number[] = []
   while (Math.min(...ratios) > 7.5) {
