@@ -145,9 +145,15 @@ export class Peers {
   /** Sends the status to all peers now, without waiting for their next round. */
   announce(): void {
     let status: Status | undefined
-    // A frozen peer reads nothing.
-    for (const socket of this.#subscribers)
-      if (!socket.writableNeedDrain) writeMessage(socket, (status ??= this.#buildStatus()))
+    for (const socket of this.#subscribers) {
+      try {
+        // A frozen peer reads nothing.
+        if (!socket.writableNeedDrain) writeMessage(socket, (status ??= this.#buildStatus()))
+      } catch {
+        // As for a requested status. A module's failing check must not end the calling journal.
+        socket.destroy()
+      }
+    }
   }
 
   addPeer(node: IntroducedNode): void {
