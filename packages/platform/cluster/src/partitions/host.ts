@@ -147,15 +147,15 @@ export class PartitionHost {
    * Calls the leader of a partition. If that is another node, the request and the response are
    * copied as JSON. Rejects like `NodeCalls.call`.
    */
-  async call(partition: number, request: unknown): Promise<unknown> {
+  call(partition: number, request: unknown): Promise<unknown> {
     if (this.#leaderWaits.has(partition) || !this.#hasLeader(partition))
-      await this.#waitForLeader(partition)
-    if (this.leads(partition)) return this.#options.serve(partition, request as never)
-    if (!this.#hasLeader(partition)) {
-      const message = `partition ${partition} has no leader that this node can reach`
-      throw clusterError('SETTEE_CLUSTER_NODE_AWAY', message)
+      return this.#waitForLeader(partition).then(() => this.#send(partition, request))
+    // Each request of an application passes here, and `async` would add three microtasks to it.
+    try {
+      return Promise.resolve(this.#send(partition, request))
+    } catch (error) {
+      return Promise.reject(error)
     }
-    return this.#calls.call(this.directory.leaders[partition]!, { partition, request })
   }
 
   async setDrained(node: ClusterNode, isDrained: boolean): Promise<void> {
@@ -168,6 +168,15 @@ export class PartitionHost {
     if (this.#isUpdateScheduled) return
     this.#isUpdateScheduled = true
     runWithContext({}, () => queueMicrotask(() => this.#update()))
+  }
+
+  #send(partition: number, request: unknown): unknown {
+    if (this.leads(partition)) return this.#options.serve(partition, request as never)
+    if (!this.#hasLeader(partition)) {
+      const message = `partition ${partition} has no leader that this node can reach`
+      throw clusterError('SETTEE_CLUSTER_NODE_AWAY', message)
+    }
+    return this.#calls.call(this.directory.leaders[partition]!, { partition, request })
   }
 
   #hasLeader(partition: number): boolean {

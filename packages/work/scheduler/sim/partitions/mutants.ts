@@ -23,5 +23,5 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'token-names-no-partition': ['scheduler/src/core/dispatcher', ' + (partition?.index ?? 0)', ''],
   'worker-takes-all': ['scheduler/src/client/partitions/worker-slots', 'return this.running.size < this.#concurrency && count < limit', 'return true'],
   'late-join-stays': ['scheduler/src/partitions/client-requests', 'this.#joinIds.get(member.profile) !== joinId', 'false', { knownSeeds: [16] }],
-  'main-node-gets-extra': ['cluster/src/core/balance', 'Math.floor(holders.length / nodes.length) - 1', 'Math.ceil(holders.length / nodes.length) - 1'],
+  'main-node-gets-extra': ['cluster/src/core/balance', 'Math.floor(holders.length / leadingCount) - 1', 'Math.ceil(holders.length / leadingCount) - 1'],
 })

@@ -19,9 +19,9 @@ export interface SessionOptions {
 
 export class ClientSession implements WorkerSession {
   readonly api = {
-    join: (profile) => this.answer('join', profile),
-    poll: (held) => this.answer('poll', held),
-    report: (report) => this.answer('report', report),
+    join: async (profile) => this.answer('join', profile),
+    poll: async (held) => this.answer('poll', held),
+    report: async (report) => this.answer('report', report),
   } as WorkerApi
   readonly #options: SessionOptions
   readonly #router: RequestRouter
@@ -37,8 +37,9 @@ export class ClientSession implements WorkerSession {
     this.#router = new RequestRouter({ ...options, shares })
   }
 
-  async answer(name: string, request: unknown): Promise<unknown> {
-    if (name === 'time') return Math.floor(this.#options.clock.now())
+  /** Throws or rejects. It is not `async`, because each request of the client passes here. */
+  answer(name: string, request: unknown): Promise<unknown> {
+    if (name === 'time') return Promise.resolve(Math.floor(this.#options.clock.now()))
     if (name !== 'joinShare' && name !== 'pollShare')
       return this.#router.route(name, request, this.#send)
     // The client now polls each partition itself.

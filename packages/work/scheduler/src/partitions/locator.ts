@@ -75,10 +75,11 @@ export class Locator {
     use: (partition: number) => Promise<Result>,
   ): Promise<Result> {
     const { layout } = this.requireLayout()
+    const found = this.#find(job, id)
+    if (this.#lookups.size === 0 && typeof found === 'number') return use(found)
     const family = indexOf(layout).families.get(familyOf(job))
     const key = family?.isGathered ? family.name : familyCallName(job, id)
     const previous = this.#lookups.get(key)
-    const found = this.#find(job, id)
     if (previous === undefined && typeof found === 'number') return use(found)
     const lookup = Promise.allSettled([found, previous])
     this.#lookups.set(key, lookup)
@@ -151,7 +152,7 @@ export class Locator {
     if (index === 0 || !slots.includes(index)) return
     const version = Math.max(0, ...Array.from(spread, (family) => sealedVersionOf(layout, family)))
     const earlier = new Set([0])
-    for (const table of layout.tables)
+    for (const table of layout.tables.slice(0, -1))
       for (const [slot, owner] of table.entries())
         if (slots[slot] === index && owner !== index) earlier.add(owner)
     for (const partition of earlier) this.#filterOf(partition, version)

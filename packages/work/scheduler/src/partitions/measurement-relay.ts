@@ -5,6 +5,7 @@
  */
 import { isSetteeError, runWithContext } from '@settee/kit/internal'
 import type { Clock, Meter, MetricOptions, Timer } from '@settee/kit/internal'
+import { startAlignedTimer } from '../server/aligned-timer.ts'
 
 export interface Measurements {
   readonly type: 'counter' | 'histogram'
@@ -60,7 +61,9 @@ export class MeasurementRelay implements Meter {
   gauge(): void {}
 
   start(): void {
-    this.#timer = runWithContext({}, () => this.#options.clock.after(intervalMs, this.#tick))
+    this.#timer = runWithContext({}, () =>
+      startAlignedTimer(this.#options.clock, intervalMs, this.#tick),
+    )
   }
 
   /** Sends what is left, without waiting for the confirmation. */

@@ -2,6 +2,7 @@
 import { runWithContext, type Access, type Timer } from '@settee/kit/internal'
 import type { StateListener } from '../core/state.ts'
 import { jobError } from '../errors.ts'
+import { startAlignedTimer } from '../server/aligned-timer.ts'
 import type { PartitionPeers } from '../server/partition-peers.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { shareIncidents, type ModuleIncident } from '../server/shared-incidents.ts'
@@ -99,7 +100,7 @@ export class Partition {
   }
 
   readonly #step = (): void => {
-    this.#timer = this.scheduler.clock.after(stepMs, this.#step)
+    this.#timer = startAlignedTimer(this.scheduler.clock, stepMs, this.#step)
     this.manager?.step(true)
     if (this.#stepCount++ % stepsPerSweep > 0 || this.scheduler.state.partition === undefined)
       return

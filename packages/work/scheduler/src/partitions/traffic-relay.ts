@@ -4,6 +4,7 @@
  */
 import type { AppContext } from '@settee/boot/internal'
 import { isSetteeError, runWithContext, type Timer } from '@settee/kit/internal'
+import { startAlignedTimer } from '../server/aligned-timer.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import type { CallPartition } from './services.ts'
 
@@ -40,7 +41,9 @@ export class TrafficRelay {
   }
 
   start(): void {
-    this.#timer = runWithContext({}, () => this.#source.ctx.clock.after(intervalMs, this.#tick))
+    this.#timer = runWithContext({}, () =>
+      startAlignedTimer(this.#source.ctx.clock, intervalMs, this.#tick),
+    )
   }
 
   /** Sends what is left, without waiting for the confirmation. */

@@ -32,6 +32,7 @@ import { measureScheduler, type Measures } from '../metrics.ts'
 import { checkCall } from '../protocol/call.ts'
 import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
 import type { Call, WorkerApi } from '../protocol/worker-api.ts'
+import { startAlignedTimer } from './aligned-timer.ts'
 import { Catalog } from './catalog.ts'
 import { markFiring } from './run-keys.ts'
 import { WorkerRegistry } from './worker-registry.ts'
@@ -445,7 +446,9 @@ export class Scheduler {
 
   readonly #sweep = (): void => {
     const { state, writer } = this
-    this.#sweepTimer = this.clock.after(sweepIntervalMs, this.#sweep)
+    this.#sweepTimer = state.partition
+      ? startAlignedTimer(this.clock, sweepIntervalMs, this.#sweep)
+      : this.clock.after(sweepIntervalMs, this.#sweep)
     if (writer.refusal !== undefined) writer.flush()
     this.#workers.sweep(sweepIntervalMs)
     this.#planner.sweep()

@@ -64,3 +64,24 @@ it('a late response to an earlier join does not bring back its profile', async (
   multiplexer.reset()
   assert.deepEqual(joins.find(({ partition }) => partition === 1)?.profile.handlers, handlers)
 })
+
+it('an idle worker wakes only when its poll ends, however many partitions there are', async () => {
+  const clock = createManualClock()
+  const delaysMs: number[] = []
+  const multiplexer = new WorkerMultiplexer({
+    clock: {
+      now: () => clock.now(),
+      monotonic: () => clock.monotonic(),
+      after: (delayMs, callback) => (delaysMs.push(delayMs), clock.after(delayMs, callback)),
+    },
+    random: createSeededRandom(1),
+    shares: { join: async () => [], poll: () => new Promise(() => {}) },
+    readMap: () => ({ count: 16, lastEarlyToken: 0, slots: [], spread: new Set() }),
+  })
+  await multiplexer.join({ app: 'a', zone: '', labels: [], ageMs: 0, concurrency: 2, handlers: [] })
+  await multiplexer.poll(idle)
+  const polling = multiplexer.poll(idle)
+  clock.advance(1000)
+  await polling
+  assert.deepEqual(delaysMs, [1000])
+})

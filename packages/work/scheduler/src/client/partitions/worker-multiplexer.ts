@@ -6,11 +6,11 @@
  * listed. So a poll remains the worker's heartbeat, and any response may still be lost.
  */
 import { backoffMs, isSetteeError, type Clock, type Random, type Timer } from '@settee/kit/internal'
-import { adjustCount } from '../../core/lanes.ts'
 import { partitionOfToken, type PartitionMap } from '../../protocol/partition-map.ts'
 import type { ShareApi, ShareAssignments, SharePoll } from '../../protocol/partitions.ts'
 import { pollWaitMs, type Ticket } from '../../protocol/worker-api.ts'
 import type { Assignments, HeldRuns, Profile, Report, Stop } from '../../protocol/worker-api.ts'
+import { buildSharePolls } from './share-polls.ts'
 import { WorkerSlots } from './worker-slots.ts'
 
 export interface MultiplexerOptions {
@@ -55,6 +55,7 @@ export class WorkerMultiplexer {
   #profileNumber = 0
   #poll: OpenPoll | undefined
   #timer: Timer | undefined
+  #tickAtMs = 0
   #isDraining = false
   #eagerCount = 0
 
@@ -76,6 +77,7 @@ export class WorkerMultiplexer {
     this.#joinedMs = sentMs
     this.#slots.setProfile(profile)
     this.#shares = [Object.assign(new Share(), { joinId })]
+    this.#scheduleTick(clock.monotonic())
     return refusals
   }
 
@@ -86,10 +88,10 @@ export class WorkerMultiplexer {
     const nowMs = clock.monotonic()
     this.#respond(noAssignments)
     this.#poll = { resolve, reject, untilMs: nowMs + pollWaitMs }
-    this.#timer ??= clock.after(tickMs, this.#tick)
     this.#noteHeld(held, nowMs)
     this.#pollShares(held, nowMs)
     this.#deliver()
+    this.#scheduleTick(nowMs)
     return promise
   }
 
@@ -155,38 +157,15 @@ export class WorkerMultiplexer {
 
   #pollShares(held: HeldRuns, nowMs: number): void {
     const map = this.#options.readMap()
+    const due: number[] = []
     for (let partition = 0; partition < map.count; partition++) {
       const share = (this.#shares[partition] ??= new Share())
-      if (share.isBusy || nowMs < share.retryAtMs) continue
-      void this.#pollShare(share, this.#buildPoll(map, partition, held))
+      if (!share.isBusy && nowMs >= share.retryAtMs) due.push(partition)
     }
-  }
-
-  #buildPoll(map: PartitionMap, partition: number, held: HeldRuns): Omit<SharePoll, 'joinId'> {
-    const { running, waiting } = this.#slots
-    const isOwn = (token: number): boolean =>
-      token > 0 && partitionOfToken(map, token) === partition
-    const counts = new Map<string, number>()
-    const unnamed: number[] = []
-    let total = 0
-    for (const slots of [running, waiting]) {
-      for (const [token, { handler }] of slots) {
-        if (!isOwn(token)) total++
-        if (handler === undefined && isOwn(token)) unnamed.push(token)
-        else if (handler !== undefined && !isOwn(token)) adjustCount(counts, handler, 1)
-      }
-    }
-    const isRunning = (token: number): boolean => isOwn(token) && !this.#stops.has(token)
-    return {
-      partition,
-      held: {
-        running: [...held.running, ...waiting.keys()].filter(isRunning),
-        ending: [...held.ending, ...this.#stops.keys()].filter(isOwn),
-        isDraining: held.isDraining,
-      },
-      foreign: { total, handlers: Array.from(counts, ([name, count]) => ({ name, count })) },
-      unnamed,
-    }
+    if (due.length === 0) return
+    const runs = { held, slots: this.#slots, stops: this.#stops }
+    for (const request of buildSharePolls(map, due, runs))
+      void this.#pollShare(this.#shares[request.partition]!, request)
   }
 
   async #pollShare(share: Share, request: Omit<SharePoll, 'joinId'>): Promise<void> {
@@ -259,12 +238,24 @@ export class WorkerMultiplexer {
   readonly #tick = (): void => {
     const { clock, readMap } = this.#options
     const nowMs = clock.monotonic()
-    this.#timer = this.#poll && clock.after(tickMs, this.#tick)
+    this.#timer = undefined
     this.#deliver()
     const hasIdleShare =
       this.#shares.length < readMap().count ||
       this.#shares.some((share) => !share.isBusy && nowMs >= share.retryAtMs)
     if (hasIdleShare || nowMs >= (this.#poll?.untilMs ?? 0)) this.#respond(noAssignments)
+    this.#scheduleTick(nowMs)
+  }
+
+  /** While all partitions are polled and no run waits, only the end of the poll needs a timer. */
+  #scheduleTick(nowMs: number): void {
+    if (this.#poll === undefined) return
+    const isQuiet = this.#slots.waiting.size === 0 && this.#shares.every(({ isBusy }) => isBusy)
+    const atMs = isQuiet ? this.#poll.untilMs : nowMs + tickMs
+    if (this.#timer !== undefined && this.#tickAtMs <= atMs) return
+    this.#timer?.cancel()
+    this.#tickAtMs = atMs
+    this.#timer = this.#options.clock.after(Math.ceil(atMs - nowMs), this.#tick)
   }
 
   #respond(assignments: Assignments): void {
