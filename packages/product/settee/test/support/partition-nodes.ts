@@ -35,10 +35,11 @@ export async function startNodes(
   databaseUrl: string,
   count: number,
   flags: readonly string[],
+  execArgv: readonly string[] = [],
 ): Promise<PartitionNode[]> {
   const journal = `--journal=${databaseUrl}?cluster=${randomUUID()}`
   const nodes: PartitionNode[] = []
-  while (nodes.length < count) nodes.push(await addNode(t, journal, flags))
+  while (nodes.length < count) nodes.push(await addNode(t, journal, flags, execArgv))
   return nodes
 }
 
@@ -46,6 +47,7 @@ async function addNode(
   t: TestContext,
   journal: string,
   flags: readonly string[],
+  execArgv: readonly string[],
 ): Promise<PartitionNode> {
   const ports = {
     http: await freePort(),
@@ -61,7 +63,7 @@ async function addNode(
     ...['tx', 'registry', 'observe'].map((name) => `--${name}.port=0`),
   ]
   const start = async (more: readonly string[]): Promise<TestProcess> => {
-    const started = startNode(t, [commandFile, 'server', ...args, ...more], {
+    const started = startNode(t, [...execArgv, commandFile, 'server', ...args, ...more], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     })
     await started.nextMessage()
