@@ -139,7 +139,7 @@ export type EndRecord = Pick<
 export const sagaBranchId = -1
 
 /** A transaction with this name prefix is a saga even before its first branch. */
-const sagaNamePrefix = '$Saga_'
+export const sagaNamePrefix = '$Saga_'
 
 export function isSaga(transaction: Transaction): boolean {
   const first = transaction.branches[0]

@@ -8,7 +8,7 @@ import { beginRefusal } from '../core/refusal.ts'
 import { hasExpired, type Reservation } from '../core/reservations.ts'
 import { refused, type CommandResult } from '../core/result.ts'
 import type { CoordinatorState } from '../core/state.ts'
-import type { Transaction } from '../core/transaction.ts'
+import { sagaNamePrefix, type Transaction } from '../core/transaction.ts'
 import type { StepMetrics } from '../metrics.ts'
 import type { ReservationRequest } from '../protocol/reservation.ts'
 import { lockHolderName, maxNameLength } from '../protocol/transaction-name.ts'
@@ -184,6 +184,8 @@ export class Begins {
     const { name, applicationId, now } = first
     // Anybody may begin a lock holder, and a business key may lengthen the name.
     if (name === lockHolderName || state.limits.maxNameLength < maxNameLength) return false
+    // Seata's saga is compensated even without a branch, so its begin must precede its work.
+    if (name.startsWith(sagaNamePrefix)) return false
     const blocks = state.reservations.listKept(now)
     let promised = count + this.#reservingCount
     for (const block of blocks) if (now <= block.usableUntil) promised += block.unusedCount

@@ -83,6 +83,15 @@ export const offerMutants: readonly Mutant[] = [
     caughtBy: [...brokenLocks, 'first come, first served'],
   },
   {
+    name: 'saga-gets-reserved-xid',
+    description: 'a saga without branches starts before its begin is durable',
+    patches: [
+      { path: `${server}/begins.ts`, from: 'name.startsWith(sagaNamePrefix)', to: 'false' },
+    ],
+    caughtBy: ['money is conserved'],
+    knownSeeds: [3638, 2576],
+  },
+  {
     name: 'withdrawal-frees-shared-lock',
     description: 'a withdrawal frees a row that a later branch has written',
     patches: [{ path: `${core}/withdrawal.ts`, from: 'other.order > order &&', to: 'false &&' }],

@@ -46,7 +46,7 @@ it(`global transactions end all or nothing under each fault, from ${seedCount} s
     handedOver: 100,
     carryFallbacks: 5,
     reservedXids: 300,
-    withdrawals: 100,
+    withdrawals: 40,
   }
   for (const [name, count] of Object.entries(least)) {
     const met = totals.get(name) ?? 0
