@@ -13,6 +13,7 @@ export { ignore } from './routed/pending-work.ts'
 export type {
   Call,
   Cell,
+  CellSource,
   Column,
   Link,
   LinkReader,

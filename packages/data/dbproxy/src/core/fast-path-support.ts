@@ -174,6 +174,9 @@ const mysql: FastPathSupport = {
   },
 }
 
+/** MySQL: the longest text that is compared by its weight string. */
+export const maxWeighedBytes = 1024
+
 /** Whether the column is a float of MySQL with fixed decimals, such as DOUBLE(10, 2). */
 export function hasFixedDecimals({ type, decimals = Infinity }: ColumnType): boolean {
   const { float, double, freeDecimals } = mysqlTypes

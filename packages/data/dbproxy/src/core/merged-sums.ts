@@ -63,8 +63,6 @@ export function buildFixedDouble(
 }
 
 /** MySQL stores a partial sum of more than 65 digits as the largest DECIMAL. */
-export function hasClippedSum(literals: readonly string[], uses: readonly TypeUse[]): boolean {
-  return uses.some(
-    (use, at) => (use === 'summed' || use === 'averaged') && /^-?[9.]{65,}$/.test(literals[at]!),
-  )
+export function isClippedSum(text: string): boolean {
+  return /^-?[9.]{65,}$/.test(text)
 }

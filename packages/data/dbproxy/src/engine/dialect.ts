@@ -83,7 +83,7 @@ export interface Dialect extends Grammar {
   }
   literalOf(value: ExposedValue): string
   isNull(value: ExposedValue): boolean
-  /** Returns undefined if only the server can sort the value. */
+  /** Returns undefined if the order needs a collation, more digits, or the server. */
   comparableOf(value: ExposedValue): Comparable | undefined
   /**
    * Whether the sort order of a column follows from its values.

@@ -2,6 +2,7 @@
 import { isSetteeError } from '@settee/kit/internal'
 import { compose } from '../core/compose.ts'
 import { tableOf, type Context } from '../core/context.ts'
+import { maxWeighedBytes } from '../core/fast-path-support.ts'
 import { compileRules } from '../core/layout.ts'
 import type { ReadOperand } from '../core/narrow.ts'
 import type { Outline } from '../core/outline.ts'
@@ -147,7 +148,7 @@ function explainStatement(text: string, outline: Outline, context: Context): Exp
     const shards = plan.parts.map(({ shard }) => shard)
     return describe(shards, 'cross', ...steps, ...end)
   }
-  return { ...describe(plan.shards, 'scatter', ...stepsOf(plan)), path: plan.kind }
+  return { ...describe(plan.shards, 'scatter', ...stepsOf(plan, context)), path: plan.kind }
 }
 
 function formatParts(parts: readonly WritePart[], { shardNames }: Context): string[] {
@@ -160,15 +161,37 @@ function sampleId(kind: string, row: number): string {
     : String(row + 1)
 }
 
-function stepsOf(plan: ReadPlan): string[] {
+/** The values that the engine cannot compare or add exactly. Only the shards know the types. */
+const leftToDatabase = {
+  mysql: {
+    compared: `texts of more than ${maxWeighedBytes} bytes, and collations without exact weight strings`,
+    added: 'floats',
+  },
+  postgres: {
+    compared: 'texts that are sorted by a language, and types such as enum, interval and jsonb',
+    added: 'floats, money and intervals',
+  },
+}
+
+function stepsOf(plan: ReadPlan, { grammar }: Context): string[] {
+  const { compared, added } = leftToDatabase[grammar.name]
   if (plan.kind === 'stream') {
     const mergeMode = plan.keys.length === 0 ? 'shard by shard' : 'merged in order'
-    return [`each shard: ${plan.sql.text}`, `fast path: the rows are streamed, ${mergeMode}`]
+    const steps = [`each shard: ${plan.sql.text}`, `fast path: the rows are streamed, ${mergeMode}`]
+    return plan.keys.length === 0 ? steps : [...steps, `a database ranks only ${compared}`]
   }
   if (plan.kind === 'gather') {
-    const lastStep =
-      'fast path: the first of these shards computes the result from the partial rows'
-    return [`each shard: ${plan.partial.text}`, lastStep]
+    const { combination } = plan
+    const lastSteps =
+      combination.by === 'engine'
+        ? [
+            'fast path: Settee combines the partial rows',
+            `a database does so for sums of ${added}, for ${compared}`,
+          ]
+        : [
+            `fast path: the first of these shards computes the result from the partial rows, because of ${combination.reason}`,
+          ]
+    return [`each shard: ${plan.partial().text}`, ...lastSteps]
   }
   const { sql, outline, context, tables, structure } = plan
   // Without a catalog, an unqualified column can be attributed to a table only if there is no other

@@ -240,13 +240,14 @@ export async function runQuery(
 export async function readAll(
   reader: LinkReader<unknown, unknown>,
   maxBytes: number,
+  measure: typeof sizeOf = sizeOf,
 ): Promise<LinkRow<unknown>[]> {
   const allRows: LinkRow<unknown>[] = []
   let bytes = 0
   try {
     for (let rows = await reader.read(); rows.length > 0; rows = await reader.read()) {
       for (const row of rows) allRows.push(row)
-      bytes += sizeOf(rows)
+      bytes += measure(rows)
       if (bytes > maxBytes) throw tooLarge('the returned rows', 'return fewer rows')
     }
     return allRows

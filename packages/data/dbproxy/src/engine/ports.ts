@@ -18,6 +18,7 @@ import type { KeyType } from '../core/rules.ts'
 export type {
   Call,
   Cell,
+  CellSource,
   Column,
   Link,
   LinkReader,

@@ -1,5 +1,5 @@
 /** The SQL dialect of MySQL and MariaDB. */
-import { hasFixedDecimals } from '../core/fast-path-support.ts'
+import { hasFixedDecimals, maxWeighedBytes } from '../core/fast-path-support.ts'
 import { ambiguousTimeMarker } from '../core/local-time.ts'
 import type { Comparable, Dialect, ExposedValue } from '../engine/dialect.ts'
 import { refuse } from '../errors.ts'
@@ -81,6 +81,7 @@ export const mysqlDialect: Dialect = {
     // Hex digits are unaffected by character sets and by the driver's typeCast.
     ['HEX(CONCAT(', '))'],
     ['COLLATION(', ')'],
+    ['HEX(WEIGHT_STRING(LEFT(', `,${maxWeighedBytes})))`],
   ],
   totalCount: (column) => `CAST(COALESCE(SUM(${column}), 0) AS SIGNED)`,
   totalSum: (column) => `SUM(${column})`,
@@ -161,6 +162,8 @@ function comparableOf(value: ExposedValue): Comparable | undefined {
     // A double distinguishes all decimals of up to 15 digits.
     return text.length <= 15 ? Number(text) : text.includes('.') ? undefined : BigInt(text)
   }
-  if (type in temporalTypes) return type === timeType ? undefined : value.cells[1]!
+  // A TIME has at most 13 digits, and all its fields but the first have a fixed width.
+  if (type === timeType) return Number(textOf(value).replaceAll(':', ''))
+  if (type in temporalTypes) return value.cells[1]!
   return value.cells[2] === 'binary' ? value.cells[1]! : undefined
 }

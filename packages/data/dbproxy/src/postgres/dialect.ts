@@ -7,7 +7,8 @@ import { transferPostgres } from './transfer.ts'
 
 const Oid = { bool: 16, int8: 20, int2: 21, int4: 23, float4: 700, float8: 701, numeric: 1700 }
 const numericTypes = new Set([Oid.int8, Oid.int2, Oid.int4, Oid.numeric])
-const [date, timestamp, timestamptz, uuid] = [1082, 1114, 1184, 2950]
+const [bytea, date, time, timestamp, timestamptz, uuid] = [17, 1082, 1083, 1114, 1184, 2950]
+const isoInstant = /^(\d{4,})-(\d\d)-(\d\d)(?: ([\d:]+)(?:\.(\d+))?(?:([+-])([\d:]+))?)?( BC)?$/
 
 const aggregates = `any_value array_agg avg bit_and bit_or bit_xor bool_and bool_or corr count covar_pop
   covar_samp cume_dist dense_rank every json_agg json_agg_strict json_arrayagg json_object_agg
@@ -148,13 +149,34 @@ export const postgresDialect: Dialect = {
 
 function comparableOf({ column: { type }, cells }: ExposedValue): Comparable | undefined {
   const text = cells[0]!
-  if (type === uuid || type === Oid.bool) return text
+  if (type === uuid || type === Oid.bool || type === time) return text
+  if (type === bytea) return text.startsWith('\\x') ? text : undefined
   if (type === Oid.float4 || type === Oid.float8) return text === 'NaN' ? undefined : Number(text)
   if (numericTypes.has(type)) {
     // A double distinguishes all decimals of up to 15 digits.
     if (/^-?[\d.]{1,15}$/.test(text)) return Number(text)
     return /^-?\d+$/.test(text) ? BigInt(text) : undefined
   }
-  if (type !== date && type !== timestamp && type !== timestamptz) return undefined
-  return /^(\d{4}-\d\d-\d\d(?: [\d:.]+)?)(?:\+00)?$/.exec(text)?.[1]
+  return type === date || type === timestamp || type === timestamptz
+    ? parseInstant(text)
+    : undefined
+}
+
+/** Returns microseconds since a fixed instant, or undefined unless DateStyle is ISO. */
+function parseInstant(text: string): Comparable | undefined {
+  if (text.endsWith('infinity')) return text === 'infinity' ? Infinity : -Infinity
+  const [, digits, month, day, clock = '', fraction = '', sign, offset = '', era] =
+    isoInstant.exec(text) ?? []
+  if (digits === undefined) return undefined
+  const year = era === undefined ? Number(digits) : 1 - Number(digits)
+  // A Date cannot hold all years, but the calendar repeats after 400 years of 146,097 days.
+  const days =
+    Math.trunc(year / 400) * 146_097 +
+    Date.UTC(2000 + (year % 400), Number(month) - 1, Number(day)) / 86_400_000
+  const seconds = days * 86_400 + secondsOf(clock) + (sign === '-' ? 1 : -1) * secondsOf(offset)
+  return BigInt(seconds) * 1_000_000n + BigInt(fraction.padEnd(6, '0'))
+}
+
+function secondsOf(clock: string): number {
+  return clock.split(':').reduce((sum, part, at) => sum + Number(part) * 60 ** (2 - at), 0)
 }

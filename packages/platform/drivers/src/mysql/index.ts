@@ -40,6 +40,7 @@ export {
   socketlessOptions,
   type DriverPool,
 } from './routed/adopt.ts'
+export { assembleMysqlRow } from './routed/assemble-row.ts'
 export { copyWith, type Connection } from './routed/link.ts'
 export { errnoOf } from './server-errors.ts'
 export {

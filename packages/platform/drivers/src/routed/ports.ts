@@ -77,6 +77,20 @@ export interface LinkReader<Row, Head> extends Reader<LinkRow<Row>, Head> {
   readonly hiddenColumns: readonly Column[]
   /** The names of the visible columns, joined. They must be the same on all shards. */
   readonly signature: string
+  /** MySQL: the number of decimals of each visible column. */
+  readonly scales?: readonly number[]
+  /** Builds a row for the client. The result must have been opened with `isPartial`. */
+  assemble?(sources: readonly CellSource<Row>[]): Row
+}
+
+/** A decimal number, NULL, or a partial row whose visible cell at the same position is copied. */
+export type CellSource<Row> = string | null | LinkRow<Row>
+
+export interface RowShape<Form> {
+  readonly form: Form
+  readonly hiddenCount: number
+  /** The rows are only input for {@link LinkReader.assemble}, and do not reach the client. */
+  readonly isPartial?: boolean
 }
 
 /** A link is one connection to one server, such as a shard. It runs one statement at a time. */
@@ -91,10 +105,7 @@ export interface Link<Form = unknown, Row = unknown, Head = unknown> {
    *   and in PostgreSQL its text may contain several statements. Otherwise the last `hiddenCount`
    *   columns are hidden. Hidden cells are always text, regardless of `form`.
    */
-  open(
-    statement: Statement,
-    shape: { readonly form: Form; readonly hiddenCount: number } | undefined,
-  ): Promise<LinkReader<Row, Head>>
+  open(statement: Statement, shape: RowShape<Form> | undefined): Promise<LinkReader<Row, Head>>
   /** @param isClean false if the session has state, so that the connection must not be reused. */
   close(isClean: boolean): void
 }

@@ -2,7 +2,7 @@
  * Buffers the result of a shard connection, with backpressure: the driver pushes rows, and the
  * engine reads them.
  */
-import type { Column, LinkReader, LinkRow, Summary } from './ports.ts'
+import type { CellSource, Column, LinkReader, LinkRow, Summary } from './ports.ts'
 
 /** The socket of a shard connection. */
 export interface Pausable {
@@ -23,6 +23,8 @@ export class ResultBuffer<
   hiddenColumns: readonly Column[] = []
   signature = ''
   summary: Summary = { command: '', count: undefined }
+  scales: readonly number[] = []
+  assemble?: (sources: readonly CellSource<Row>[]) => Row
   readonly #socket: Pausable
   #rows: LinkRow<Row>[] = []
   #bufferedBytes = 0

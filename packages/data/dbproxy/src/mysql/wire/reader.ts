@@ -2,7 +2,8 @@
  * The interface for receivers of reply packets, and the receiver that turns them into rows for the
  * engine.
  */
-import type { Column, LinkReader, LinkRow, Summary } from '../../engine/ports.ts'
+import { assembleMysqlRow } from '@settee/drivers/internal/mysql'
+import type { CellSource, Column, LinkReader, LinkRow, Summary } from '../../engine/ports.ts'
 import { splitBinaryRow } from './binary-rows.ts'
 import { decodeOk, headerBytes, Joiner } from './packets.ts'
 import { decodeColumn, splitRow, type WireColumn } from './rows.ts'
@@ -72,6 +73,18 @@ export class RowReader implements LinkReader<Buffer, Head>, ReplySink {
   /** Resolves when the columns are known, or at the end if there are none. */
   get opened(): Promise<void> {
     return this.#opened.promise
+  }
+
+  get scales(): number[] {
+    return this.#columns.slice(0, this.#shownCount).map(({ decimals = 0 }) => decimals)
+  }
+
+  assemble(sources: readonly CellSource<Buffer>[]): Buffer {
+    const isBinary = this.#isBinary || this.#shape?.form === 'binary'
+    return assembleMysqlRow(
+      sources,
+      isBinary ? sources.map((_, at) => this.#columns[at]!.type) : undefined,
+    )
   }
 
   async read(): Promise<readonly LinkRow<Buffer>[]> {

@@ -3,7 +3,8 @@
  * before the hidden cells.
  */
 import type { ByteReader } from '@settee/wire/internal'
-import type { Cell, Column, LinkReader, LinkRow, Summary } from '../../engine/ports.ts'
+import type { Cell, CellSource, Column, LinkReader, LinkRow, Summary } from '../../engine/ports.ts'
+import { assembleRow } from './assemble-row.ts'
 import type { SqlError } from './failures.ts'
 import { columnBytes, fromServer, headerBytes, readText } from './messages.ts'
 
@@ -27,6 +28,7 @@ export class RowReader implements LinkReader<Buffer, Buffer> {
   readonly hiddenCount: number
   readonly #link: FlowControl
   #rows: LinkRow<Buffer>[] = []
+  readonly #binaryTypes: (number | undefined)[] = []
   #unreadBytes = 0
   #isDescribed = false
   #isDropped = false
@@ -58,6 +60,10 @@ export class RowReader implements LinkReader<Buffer, Buffer> {
     while (!this.#hasEnded) await this.#waitForChange()
   }
 
+  assemble(sources: readonly CellSource<Buffer>[]): Buffer {
+    return assembleRow(sources, this.#binaryTypes)
+  }
+
   onMessage(type: number, reader: ByteReader, start: number): void {
     if (type === fromServer.dataRow) {
       if (!this.#isDropped) this.#addRow(reader, start)
@@ -83,7 +89,8 @@ export class RowReader implements LinkReader<Buffer, Buffer> {
     const shownCount = Math.max(0, count - this.hiddenCount)
     for (let index = 0; index < shownCount; index++) {
       this.signature += `${readText(reader)},`
-      reader.skip(columnBytes)
+      const numbers = reader.raw(columnBytes)
+      this.#binaryTypes[index] = numbers.at(-1) === 1 ? numbers.readUInt32BE(6) : undefined
     }
     this.head = truncateMessage(reader, start, shownCount)
     this.hiddenColumns = []

@@ -4,13 +4,14 @@
  * are emitted as events, which at() buffers until they may be delivered.
  */
 import { rowOverheadBytes } from '../../routed/result-buffer.ts'
-import type { Cell, Column, LinkRow } from '../../routed/ports.ts'
+import type { Cell, CellSource, Column, LinkRow } from '../../routed/ports.ts'
 import type {
   Mysql2Command,
   Mysql2Connection,
   Mysql2Packet,
   QueryFactory,
 } from '../mysql2-driver.ts'
+import { assembleMysqlRow, fixedBytes, nullBitmapSize } from './assemble-row.ts'
 
 export interface Field {
   readonly name: string
@@ -28,6 +29,8 @@ type Packet = Mysql2Packet & {
   readLengthCodedNumber(): number | null
 }
 
+type PacketClass = new (sequence: number, bytes: Buffer, start: number, end: number) => Packet
+
 interface DriverQuery extends Mysql2Command {
   /** The method that handles the next packet. */
   next: unknown
@@ -44,6 +47,8 @@ export interface LinkQuery extends Mysql2Command {
   readonly warningCount: number
   /** The error that a `typeCast` function has thrown. */
   readonly parseFailure: { readonly error: unknown } | undefined
+  /** Makes the query emit bytes, and returns the function that builds and parses a row from them. */
+  keepRowsUnparsed(): (sources: readonly CellSource<unknown>[]) => unknown
 }
 
 /** @param hiddenCount the number of hidden columns; undefined hides all columns. */
@@ -59,20 +64,7 @@ const executeClasses = new WeakMap<object, { Prepare: PrepareClass; Execute: Lin
 const [floatType, doubleType, dateType, timeType, jsonType] = [4, 5, 10, 11, 245]
 const temporalTypes: ReadonlySet<number> = new Set([7, dateType, timeType, 12])
 const unsignedFlag = 32
-/**
- * The size of fixed-length values in a binary row, by type code. All other values are
- * length-prefixed.
- */
-const fixedBytes: Readonly<Record<number, number>> = {
-  1: 1,
-  2: 2,
-  3: 4,
-  4: 4,
-  5: 8,
-  8: 8,
-  9: 4,
-  13: 2,
-}
+const packetHeader = Buffer.alloc(4)
 
 /**
  * Creates the commands for a statement. If it has values, a prepared statement is used, so that the
@@ -144,6 +136,8 @@ function extendQuery(
     readonly #hiddenCount: number | undefined
     #visibleFields: Field[] = []
     #hiddenFields: Field[] = []
+    #Packet: PacketClass | undefined
+    #isUnparsed = false
 
     constructor(options: object, hiddenCount: number | undefined) {
       super(options)
@@ -151,12 +145,19 @@ function extendQuery(
     }
 
     get hiddenColumns(): Column[] {
-      return this.#hiddenFields.map(({ name, columnType: type, flags, decimals }) => ({
-        name,
-        type,
-        flags,
-        decimals,
-      }))
+      return this.#hiddenFields.map(toColumn)
+    }
+
+    keepRowsUnparsed(): ReturnType<LinkQuery['keepRowsUnparsed']> {
+      this.#isUnparsed = true
+      return (sources) => {
+        const packet = assemblePacket(
+          this.#Packet!,
+          sources,
+          isBinary ? this.#visibleFields : undefined,
+        )
+        return this._rowParser.next(packet, this.#visibleFields, this.options)
+      }
     }
 
     /**
@@ -165,16 +166,9 @@ function extendQuery(
      */
     override readField(packet: Packet, connection: Mysql2Connection): unknown {
       const visibleCount = this._fieldCount - (this.#hiddenCount ?? this._fieldCount)
-      const visibleFields = (this.#visibleFields = this._fields.at(-1)!)
-      this.#hiddenFields = []
-      const push = (field: Field): void => {
-        if (visibleFields.length < visibleCount) visibleFields[visibleFields.length] = field
-        else this.#hiddenFields.push(field)
-        if (visibleFields.length + this.#hiddenFields.length === this._fieldCount) {
-          Reflect.deleteProperty(visibleFields, 'push')
-        }
-      }
-      Object.defineProperty(visibleFields, 'push', { value: push, configurable: true })
+      this.#visibleFields = this._fields.at(-1)!
+      this.#hiddenFields = divertFields(this.#visibleFields, visibleCount, this._fieldCount)
+      this.#Packet = packet.constructor as PacketClass
       return super.readField(packet, connection)
     }
 
@@ -204,7 +198,9 @@ function extendQuery(
         : start
       let row: unknown
       try {
-        row = this._rowParser.next(packet, this.#visibleFields, this.options)
+        row = this.#isUnparsed
+          ? packet.buffer.subarray(packet.offset, packet.end)
+          : this._rowParser.next(packet, this.#visibleFields, this.options)
       } catch (error) {
         this.parseFailure ??= { error }
       }
@@ -215,6 +211,36 @@ function extendQuery(
       return this.next
     }
   }
+}
+
+/** Returns the list that receives the fields which the driver pushes after the visible ones. */
+function divertFields(visibleFields: Field[], visibleCount: number, fieldCount: number): Field[] {
+  const hiddenFields: Field[] = []
+  const push = (field: Field): void => {
+    if (visibleFields.length < visibleCount) visibleFields[visibleFields.length] = field
+    else hiddenFields.push(field)
+    if (visibleFields.length + hiddenFields.length === fieldCount)
+      Reflect.deleteProperty(visibleFields, 'push')
+  }
+  Object.defineProperty(visibleFields, 'push', { value: push, configurable: true })
+  return hiddenFields
+}
+
+function toColumn({ name, columnType: type, flags, decimals }: Field): Column {
+  return { name, type, flags, decimals }
+}
+
+function assemblePacket(
+  Packet: PacketClass,
+  sources: readonly CellSource<unknown>[],
+  binaryFields: Head | undefined,
+): Packet {
+  const types = binaryFields?.map(({ columnType }) => columnType)
+  const bytes = Buffer.concat([
+    packetHeader,
+    assembleMysqlRow(sources as CellSource<Buffer>[], types),
+  ])
+  return new Packet(0, bytes, 0, bytes.length)
 }
 
 function readHidden(packet: Packet, visibleFields: Head, hidden: Head): Cell[] {
@@ -228,14 +254,6 @@ function readHidden(packet: Packet, visibleFields: Head, hidden: Head): Cell[] {
 
 function readText(packet: Packet, { columnType, encoding }: Field): Cell {
   return packet.readLengthCodedString(columnType === jsonType ? 'utf8' : encoding)
-}
-
-/**
- * The size of the NULL bitmap. A binary row begins with a zero byte, then has one bit for each
- * column, starting at the third bit.
- */
-function nullBitmapSize(fieldCount: number): number {
-  return (fieldCount + 9) >> 3
 }
 
 function readBinaryHidden(packet: Packet, visibleFields: Head, hidden: Head): Cell[] {

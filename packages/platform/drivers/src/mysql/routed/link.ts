@@ -1,7 +1,7 @@
 /** A link: a connection from a shard's pool, while a routed session holds it. */
 import { ResultBuffer, type Pausable } from '../../routed/result-buffer.ts'
 import { ignore } from '../../routed/pending-work.ts'
-import type { Link, LinkReader, LinkRow, Router, Statement } from '../../routed/ports.ts'
+import type { Link, LinkReader, LinkRow, Router, RowShape, Statement } from '../../routed/ports.ts'
 import type { Mysql2Command, Mysql2Connection, ResultHeader } from '../mysql2-driver.ts'
 import { createLinkCommands, type Head } from './link-query.ts'
 
@@ -101,12 +101,13 @@ export class MysqlLink implements Link<Form, unknown, Head> {
 
   open(
     { text, values }: Statement,
-    shape: { readonly form: Form; readonly hiddenCount: number } | undefined,
+    shape: RowShape<Form> | undefined,
   ): Promise<LinkReader<unknown, Head>> {
     const { connection } = this
     const results = new ResultBuffer<unknown, Head>(connection)
     const options = { ...(shape?.form ?? internalForm), sql: text, values }
     const { query, prepare } = createLinkCommands(connection, options, shape?.hiddenCount)
+    if (shape?.isPartial === true) results.assemble = query.keepRowsUnparsed()
     let rowCount: number | undefined
     let isHeader = false
     let failure: { error: unknown } | undefined
@@ -118,6 +119,7 @@ export class MysqlLink implements Link<Form, unknown, Head> {
         }
       } else if (fields !== undefined) {
         rowCount = 0
+        results.scales = fields.map(({ decimals }) => decimals)
         results.describe(fields, query.hiddenColumns)
       }
     })

@@ -1,7 +1,7 @@
 /** A link: a client from a shard's pool, while a routed session holds it. Its rows are unparsed. */
 import type { EventEmitter } from 'node:events'
 import { ResultBuffer, rowOverheadBytes, type Pausable } from '../../routed/result-buffer.ts'
-import type { Cell, Link, LinkReader, Statement, Summary } from '../../routed/ports.ts'
+import type { Cell, CellSource, Link, LinkReader, Statement, Summary } from '../../routed/ports.ts'
 import { sqlState } from '../pg-driver.ts'
 import {
   queueOf,
@@ -88,6 +88,7 @@ export class PgLink implements Link<undefined, Row, Head> {
   ): Promise<LinkReader<Row, Head>> {
     if (this.isClosed) return Promise.reject(terminatedError())
     const results = new ResultBuffer<Row, Head>(this.client.connection.stream)
+    results.assemble = assembleRow
     // Uses the driver's Query class, because at() and xa() refuse writes through any other class.
     const query = new this.#Query({ text, values: values as unknown[] })
     let visibleCount = 0
@@ -141,6 +142,10 @@ export class PgLink implements Link<undefined, Row, Head> {
 /** The driver's own error for a lost connection, which ORMs recognise. */
 export function terminatedError(): Error {
   return new Error('Connection terminated')
+}
+
+function assembleRow(sources: readonly CellSource<Row>[]): Row {
+  return sources.map((one, at) => (one === null || typeof one === 'string' ? one : one.row[at]!))
 }
 
 function readTag(tag: string): Summary {
