@@ -49,6 +49,7 @@ export interface Definitions {
   /** MySQL: the database name of the first shard, which is the name that clients see. */
   readonly database: string | undefined
   readonly aggregates: ReadonlySet<string>
+  readonly views?: ReadonlySet<string>
   /** Routines that may write. */
   readonly volatile: ReadonlySet<string>
   /** PostgreSQL: functions that are IMMUTABLE and return one value, in all their overloads. */

@@ -220,6 +220,7 @@ export class Catalog {
     return {
       database: response.index === 0 ? namesOf('database')[0] : undefined,
       aggregates: setOf('aggregate'),
+      views: setOf('view'),
       volatile: setOf('volatile'),
       routines: setOf('routine').union(setOf('volatile')),
       setReturning: setOf('set'),

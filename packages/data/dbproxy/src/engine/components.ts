@@ -4,7 +4,7 @@
  */
 import type { ReplicaStatus } from '../api.ts'
 import type { IdKind } from '../core/rules.ts'
-import type { Cell, Ending, Server } from './ports.ts'
+import type { Cell, Ending, Pipeline, Server } from './ports.ts'
 
 /** Runs an SQL text on the connection that has the transaction. */
 export type RunSql = (text: string) => Promise<readonly (readonly Cell[])[]>
@@ -46,8 +46,9 @@ export interface Shard {
    * Begins a local transaction that can be prepared later. Does not contact the coordinator.
    * @param begin PostgreSQL: the client's own BEGIN statement. In MySQL, an earlier SET TRANSACTION
    *   supplies the isolation level and access mode.
+   * @param pipeline if given, the statement that begins the transaction is only deferred on it.
    */
-  begin(run: RunSql, begin: string): Promise<LocalTransaction>
+  begin(run: RunSql, begin: string, pipeline?: Pipeline): Promise<LocalTransaction>
   close(): Promise<void>
 }
 

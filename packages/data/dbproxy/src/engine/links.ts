@@ -6,11 +6,12 @@ import { dbproxyError, rolledBack } from '../errors.ts'
 import type { EngineContext } from './engine-context.ts'
 import type { LocalTransaction } from './components.ts'
 import type { AtBranch, Cell, Frontend, Link, LinkReader, LinkRow } from './ports.ts'
-import type { Server, Statement } from './ports.ts'
+import type { Pipeline, Server, Statement } from './ports.ts'
 import { setRowLimit } from './row-limit.ts'
 
 export interface HeldLink {
   readonly link: Link
+  readonly pipeline: Pipeline | undefined
   readonly server: Server
   readonly shard: number
   /** How many of the session's settings have been applied to the connection. */
@@ -111,6 +112,7 @@ export class Links {
     const flags = { isDirty: false, isIrreplaceable: false, hasLockWait: false, hasWritten: false }
     const heldLink = {
       link,
+      pipeline: this.#frontend.pipelineOf?.(link),
       server,
       shard,
       settingCount: 0,
@@ -206,6 +208,11 @@ export class Links {
     this.#isClosed = true
     for (const heldLink of this.#all) this.drop(heldLink)
   }
+}
+
+/** Whether the local transaction has begun on the server, and AT mode need not see its statements. */
+export function acceptsForwarded({ localTransaction, atBranch, pipeline }: HeldLink): boolean {
+  return localTransaction !== undefined && atBranch === undefined && !pipeline?.hasDeferred
 }
 
 /** Runs a statement on a connection, through AT mode if its transaction is under AT mode. */

@@ -56,9 +56,24 @@ export interface HeldConnection {
   close(): void
 }
 
+/** Sends several statements to a MySQL server in one write. None of them may return rows. */
+export interface Pipeline {
+  /**
+   * Sends the statement in front of the next one. The server runs that one even if the deferred
+   * statement fails; its result is then replaced by the error, and the connection is closed.
+   */
+  defer(text: string): void
+  readonly hasDeferred: boolean
+  /** Runs the deferred statement now, if there is one. */
+  runDeferred(): Promise<void>
+  /** The server stops at the first error. The texts must contain no SQL of a client. */
+  runAll(texts: readonly string[]): Promise<{ readonly isInTransaction: boolean }>
+}
+
 export interface Frontend<FrontendLink> {
   /** Opens a connection. The session owns the connection and closes it. */
   openLink(server: Server): Promise<FrontendLink>
+  pipelineOf?(link: FrontendLink): Pipeline | undefined
   /**
    * Reads a parameter as a shard key, or as a LIMIT (with the type `integer`). Returns a number, a
    * bigint, null, or the text that the server would receive. For `= ANY($1)`, returns an array of

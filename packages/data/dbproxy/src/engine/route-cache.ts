@@ -14,11 +14,16 @@ import type { Dialect } from './dialect.ts'
 import type { Side } from './components.ts'
 import type { Frontend } from './ports.ts'
 
-export interface Traits {
+export interface Access {
   /** The statement may change rows, directly or through a function. */
   readonly isWrite: boolean
   /** A replica would return the same result as the primary. */
   readonly isPlainRead: boolean
+  /** A plain read that cannot hide a write in a view or in a function that the catalog lacks. */
+  readonly hasNoEffects?: boolean
+}
+
+export interface Traits extends Access {
   /** The statement uses a table whose rule has `from`. */
   readonly isMoving: boolean
   /** The server may auto-increment an id for the statement. */

@@ -5,6 +5,7 @@
 import { compose, replace, type Sql } from '../core/compose.ts'
 import { tableOf, type Context, type TableFacts } from '../core/context.ts'
 import type { Execution } from '../core/execution.ts'
+import { isPure } from '../core/fast-path-support.ts'
 import type { Table } from '../core/layout.ts'
 import type { ReadOperand } from '../core/narrow.ts'
 import type { Outline } from '../core/outline.ts'
@@ -160,7 +161,7 @@ async function loadContext(
 }
 
 function traitsOf(
-  { body, calls }: Outline,
+  { body, calls, tables }: Outline,
   context: Context,
   isStateful: boolean,
 ): Omit<Traits, 'isMoving' | 'usesTime'> {
@@ -168,7 +169,14 @@ function traitsOf(
     body.kind !== 'select' || calls.some(({ name }) => context.definitions.volatile.has(name))
   const mayAutoIncrement =
     body.kind === 'insert' && (tableOf(context, body.table)?.kind ?? 'single') === 'single'
-  return { isWrite, isPlainRead: !isWrite && !body.locks && !isStateful, mayAutoIncrement }
+  const isPlainRead = !isWrite && !body.locks && !isStateful
+  const hasNoEffects =
+    isPlainRead &&
+    tables.every(
+      (name) => tableOf(context, name) !== undefined && !context.definitions.views?.has(name.name),
+    ) &&
+    calls.every(({ name }) => isPure(context, name) || context.grammar.aggregates.has(name))
+  return { isWrite, isPlainRead, hasNoEffects, mayAutoIncrement }
 }
 
 /** Runs a statement that uses variables, sequences, session locks or the last insert id. */

@@ -10,7 +10,7 @@ import type { EngineContext } from './engine-context.ts'
 import type { HeldLink, Links } from './links.ts'
 import type { Finding } from './options.ts'
 import type { Call, Frontend, Link, Outcome, Statement } from './ports.ts'
-import type { CachedRoute, Traits } from './route-cache.ts'
+import type { Access, CachedRoute } from './route-cache.ts'
 import type { BeginOptions, Transaction } from './transaction.ts'
 
 export type AnyCall = Call<unknown>
@@ -35,7 +35,7 @@ export interface SessionContext {
   parse(text: string): Promise<ParseResult>
   contextOf(side: Side): Context
   side(): Promise<Side>
-  acquire(shard: number, traits: Pick<Traits, 'isWrite' | 'isPlainRead'>): Promise<HeldLink>
+  acquire(shard: number, traits: Access): Promise<HeldLink>
   mustPrepare(shard: number): boolean
   syncLastInsertId(shard: number): Promise<void>
   markIrreplaceable(): void

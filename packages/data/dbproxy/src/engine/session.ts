@@ -10,14 +10,14 @@ import { checkStatementLimits, explainStackOverflow } from '../core/statement-li
 import { dbproxyError, refuse, rolledBack } from '../errors.ts'
 import type { ParseResult } from './dialect.ts'
 import type { EngineContext } from './engine-context.ts'
-import { runQuery, endsTransaction, Links, type HeldLink } from './links.ts'
+import { acceptsForwarded, runQuery, endsTransaction, Links, type HeldLink } from './links.ts'
 import type { Finding } from './options.ts'
 import type { Side } from './components.ts'
 import type { Call, Frontend, Link, Reader, Session, Statement, Summary } from './ports.ts'
 import { completedReader } from './read-shards.ts'
 import { noRowLimitSql, readRowLimit, rowLimitSql, setRowLimit } from './row-limit.ts'
 import { runSettingOnLink, readsSystemVariable } from './run-setting.ts'
-import type { CachedRoute, Traits } from './route-cache.ts'
+import type { Access, CachedRoute, Traits } from './route-cache.ts'
 import type { AnyOutcome, SessionControl } from './session-context.ts'
 import { findSharded, runStatement, shardToDescribe } from './statements.ts'
 import { ObservedStatement } from './statistics.ts'
@@ -290,14 +290,9 @@ class SessionState implements SessionControl {
     if (heldLink.rowLimit !== this.rowLimit) return false
     if (transaction !== undefined) {
       if (usesTime && transaction.members[0] !== heldLink) return false
-      if (heldLink.atBranch !== undefined) return false
+      if (!acceptsForwarded(heldLink)) return false
       const isLimited = heldLink.hasLockWait || isPlainRead || transaction.members.length === 1
-      return (
-        heldLink.localTransaction !== undefined &&
-        !transaction.isFailed &&
-        isLimited &&
-        (heldLink.hasWritten || !isWrite)
-      )
+      return !transaction.isFailed && isLimited && (heldLink.hasWritten || !isWrite)
     }
     const shard = this.engine.shards[heldLink.shard]!
     if (heldLink.server !== shard.primary || heldLink.settingCount !== this.links.settingCount)
@@ -324,10 +319,7 @@ class SessionState implements SessionControl {
   }
 
   /** Returns the connection for a statement. If a transaction is open, the connection joins it. */
-  async acquire(
-    shard: number,
-    { isWrite, isPlainRead }: Pick<Traits, 'isWrite' | 'isPlainRead'>,
-  ): Promise<HeldLink> {
+  async acquire(shard: number, { isWrite, isPlainRead, hasNoEffects }: Access): Promise<HeldLink> {
     this.#observedStatement?.recordShard(shard, isWrite)
     const transaction = this.ensureTransaction()
     if (transaction === undefined) {
@@ -337,7 +329,7 @@ class SessionState implements SessionControl {
       for (const sql of this.#nextTransactionSettings.splice(0)) await runQuery(heldLink, sql)
       return heldLink
     }
-    const heldLink = await transaction.join(shard, isWrite)
+    const heldLink = await transaction.join(shard, isWrite, hasNoEffects)
     if (!isPlainRead) await transaction.limitWaits(heldLink)
     return heldLink
   }

@@ -140,11 +140,16 @@ export class Transaction {
     )
   }
 
-  async join(shard: number, isWrite: boolean): Promise<HeldLink> {
+  /**
+   * @param hasNoEffects whether the next statement would do no harm outside of the transaction. Only
+   *   such a statement may be sent before the server has confirmed the begin.
+   */
+  async join(shard: number, isWrite: boolean, hasNoEffects = false): Promise<HeldLink> {
     if (isWrite) this.admit([shard])
     const heldLink = await this.#links.primary(shard)
-    if (heldLink.localTransaction === undefined) await this.#beginOn(heldLink)
+    if (heldLink.localTransaction === undefined) await this.#beginOn(heldLink, hasNoEffects)
     else if (heldLink.link.isClosed) throw this.#failOnLostLink(heldLink)
+    else if (heldLink.pipeline?.hasDeferred) await heldLink.pipeline.runDeferred()
     heldLink.hasWritten ||= isWrite && this.begin.isReadOnly !== true
     return heldLink
   }
@@ -158,7 +163,7 @@ export class Transaction {
     return this.#xid !== undefined && this.#frontend.isIntercepted!(server)
   }
 
-  async #beginOn(heldLink: HeldLink): Promise<void> {
+  async #beginOn(heldLink: HeldLink, mayDefer: boolean): Promise<void> {
     const { text = 'START TRANSACTION', isReadOnly, before = [] } = this.begin
     const run = (sql: string): ReturnType<typeof runQuery> => runQuery(heldLink, sql)
     this.sideAtBegin ??= this.#engine.watch?.side(true)
@@ -167,7 +172,8 @@ export class Transaction {
       heldLink.localTransaction =
         isReadOnly === true || this.#isIntercepted(heldLink.server)
           ? await beginWithoutXa(heldLink, text)
-          : await this.#engine.shards[heldLink.shard]!.begin(run, text)
+          : await this.#engine.shards[heldLink.shard]!.begin(run, text, heldLink.pipeline)
+      if (!mayDefer || this.joined !== undefined) await heldLink.pipeline?.runDeferred()
     } catch (error) {
       heldLink.isDirty = true
       this.#links.drop(heldLink)

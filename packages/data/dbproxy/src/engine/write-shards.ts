@@ -3,7 +3,7 @@ import type { WritePart } from '../core/write-plan.ts'
 import { dbproxyError, refuse } from '../errors.ts'
 import type { EngineContext } from './engine-context.ts'
 import { openOn, runQuery, readAll, sizeOf, type HeldLink } from './links.ts'
-import type { Row } from './merge.ts'
+import type { Row } from './sorter.ts'
 import type { Reader, Summary } from './ports.ts'
 import { completedReader } from './read-shards.ts'
 

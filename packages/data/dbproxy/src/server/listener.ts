@@ -50,6 +50,8 @@ export interface ProxyOptions {
    * Default 1 GiB.
    */
   readonly maxCursorBytes?: number
+  /** MySQL: whether commands are sent to a shard before the previous reply. Default true. */
+  readonly pipelining?: boolean
   /** Maximum time from connecting to a successful login, in ms. Default 10,000. */
   readonly loginTimeoutMs?: number
   /**

@@ -107,6 +107,12 @@ export const proxySettings = {
     summary:
       'Maximum time to wait for a replica to catch up before a read goes to the primary. 0 means no wait.',
   },
+  pipelining: {
+    type: 'boolean',
+    default: true,
+    summary:
+      'Whether to send several commands to a MySQL shard in one write. Turn it off if a gateway in between cannot handle that.',
+  },
   'drain-limit': {
     type: 'durationMs',
     default: 5000,

@@ -11,7 +11,7 @@ import { errnoOf } from '@settee/drivers/internal/mysql'
 import { assert } from '@settee/kit/internal'
 import { createAlias, Errno } from '@settee/xa/internal'
 import type { LocalTransaction, RunSql } from '../engine/components.ts'
-import type { DialectName } from '../engine/ports.ts'
+import type { DialectName, Pipeline } from '../engine/ports.ts'
 import type { Branches } from './branches.ts'
 
 /** Overrides `completion_type`. */
@@ -31,12 +31,14 @@ export async function beginLocalTransaction(
   branches: Branches | undefined,
   run: RunSql,
   begin: string,
+  pipeline?: Pipeline,
 ): Promise<LocalTransaction> {
   const isMysql = dialect === 'mysql'
   const alias = isMysql && branches !== undefined ? createAlias() : undefined
-  if (alias !== undefined) await run(`XA START '${alias}'`)
-  else await run(isMysql ? 'START TRANSACTION' : begin)
-  return new ShardTransaction(run, branches, alias, isMysql ? endSuffix : '')
+  const mysqlBegin = alias === undefined ? 'START TRANSACTION' : `XA START '${alias}'`
+  if (pipeline === undefined) await run(isMysql ? mysqlBegin : begin)
+  else pipeline.defer(mysqlBegin)
+  return new ShardTransaction(run, branches, alias, isMysql ? endSuffix : '', pipeline)
 }
 
 class ShardTransaction implements LocalTransaction {
@@ -44,6 +46,7 @@ class ShardTransaction implements LocalTransaction {
   readonly #branches: Branches | undefined
   readonly #alias: string | undefined
   readonly #suffix: string
+  readonly #pipeline: Pipeline | undefined
   /** Also set once the transaction is prepared, because only the coordinator may end it then. */
   #hasEnded = false
 
@@ -52,18 +55,21 @@ class ShardTransaction implements LocalTransaction {
     branches: Branches | undefined,
     alias: string | undefined,
     suffix: string,
+    pipeline: Pipeline | undefined,
   ) {
     this.#run = run
     this.#branches = branches
     this.#alias = alias
     this.#suffix = suffix
+    this.#pipeline = pipeline
   }
 
   async commit(): Promise<void> {
     if (this.#alias === undefined) await this.#run(`COMMIT${this.#suffix}`)
     else {
-      await this.#run(`XA END '${this.#alias}'`)
-      await this.#run(`XA COMMIT '${this.#alias}' ONE PHASE`)
+      const texts = [`XA END '${this.#alias}'`, `XA COMMIT '${this.#alias}' ONE PHASE`]
+      if (this.#pipeline !== undefined) await this.#pipeline.runAll(texts)
+      else for (const text of texts) await this.#run(text)
     }
     this.#hasEnded = true
   }
@@ -97,8 +103,12 @@ class ShardTransaction implements LocalTransaction {
     const database = await this.#branches.database()
     await database.ready()
     const branch = await resource.register(xid, this.#alias)
+    const prepare = (): Promise<boolean> =>
+      this.#pipeline !== undefined && 'prepareAtOnce' in database
+        ? database.prepareAtOnce(this.#pipeline, branch)
+        : database.prepare(run, branch)
     return resource.prepare(branch, {
-      prepare: async () => (this.#hasEnded = await database.prepare(run, branch)),
+      prepare: async () => (this.#hasEnded = await prepare()),
       // If this fails, the engine's own rollback fails too, and the engine closes the connection.
       discard: () => runOutside(() => this.rollback()).catch(() => {}),
     })

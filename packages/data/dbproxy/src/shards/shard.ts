@@ -57,7 +57,7 @@ export function openShard(options: ShardOptions): Shard {
     ready: async () => replicaSet?.ready(),
     findReplica: async () => replicaSet?.findReplica(),
     suspect: (server) => replicaSet?.suspect(server),
-    begin: (run, begin) => beginLocalTransaction(dialect, branches, run, begin),
+    begin: (run, begin, pipeline) => beginLocalTransaction(dialect, branches, run, begin, pipeline),
     async close() {
       replicaSet?.close()
       await Promise.all(members.flatMap(({ server, probe }) => [server.close(), probe.close()]))

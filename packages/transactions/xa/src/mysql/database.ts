@@ -47,6 +47,8 @@ const now = 'UTC_TIMESTAMP()'
  * session's state again.
  */
 const commentedSet = '/* xa */ SET'
+/** Bounds the memory for branches whose phase two goes to another process. */
+const maxDetachedCount = 10_000
 
 export function isLocked(error: unknown): boolean {
   return errnoOf(error) === Errno.lockWaitTimeout
@@ -72,6 +74,8 @@ export class MysqlDatabase implements XaDatabase {
    * database.
    */
   readonly #table: string
+  /** The branches that the server had fully detached when it acknowledged their XA PREPARE. */
+  readonly #detachedXids = new Set<string>()
 
   constructor(source: MysqlSource, name: string, limit: AnswerLimit) {
     this.#phaseTwoConnections = createOwnConnections(
@@ -137,19 +141,44 @@ export class MysqlDatabase implements XaDatabase {
     branch: XaBranch,
     finalStatement?: string,
   ): Promise<boolean> {
-    const xid = encodeXid(branch)
-    const { isMariadb } = await this.ready()
+    const [proof, ...rest] = await this.#buildPrepare(branch)
     try {
-      await run(insertRow(this.#table, branch, 'committed', now) + aliasRowSql(branch, now))
+      await run(proof!)
     } catch (error) {
-      if (errnoOf(error) === Errno.readOnly) return false
-      throw errnoOf(error) === Errno.duplicateEntry ? alreadyRolledBackError(branch, error) : error
+      return explainProofError(branch, error)
     }
     if (finalStatement !== undefined) await run(finalStatement)
-    await run(`XA END ${xid}`)
-    const detachPrefix = isMariadb ? `${commentedSet} STATEMENT pseudo_slave_mode = 1 FOR ` : ''
-    await run(`${detachPrefix}XA PREPARE ${xid}`)
+    for (const sql of rest) await run(sql)
     return true
+  }
+
+  /**
+   * Like {@link prepare}, in one round trip. `runAll` must stop at the first error, because a branch
+   * that is prepared without its proof row could be neither found nor stopped.
+   */
+  async prepareAtOnce(
+    connection: {
+      runAll(texts: readonly string[]): Promise<{ readonly isInTransaction: boolean }>
+    },
+    branch: XaBranch,
+  ): Promise<boolean> {
+    const texts = await this.#buildPrepare(branch)
+    try {
+      const { isInTransaction } = await connection.runAll(texts)
+      if (this.#detachedXids.size >= maxDetachedCount) this.#detachedXids.clear()
+      if (!isInTransaction) this.#detachedXids.add(encodeXid(branch))
+      return true
+    } catch (error) {
+      return explainProofError(branch, error)
+    }
+  }
+
+  async #buildPrepare(branch: XaBranch): Promise<string[]> {
+    const xid = encodeXid(branch)
+    const { isMariadb } = await this.ready()
+    const detachPrefix = isMariadb ? `${commentedSet} STATEMENT pseudo_slave_mode = 1 FOR ` : ''
+    const proof = insertRow(this.#table, branch, 'committed', now) + aliasRowSql(branch, now)
+    return [proof, `XA END ${xid}`, `${detachPrefix}XA PREPARE ${xid}`]
   }
 
   async end(branch: XaBranch, ending: Ending, hasProof = true): Promise<boolean> {
@@ -170,6 +199,8 @@ export class MysqlDatabase implements XaDatabase {
   /** Ends the branch, and verifies that the server has really ended it; see lost-branch.ts. */
   #end(branch: XaBranch, ending: Ending, hasProof: boolean): Promise<boolean> {
     const statement = ending === 'committed' ? 'XA COMMIT' : 'XA ROLLBACK'
+    // The server can lose a branch only while it detaches the branch.
+    const isDetached = this.#detachedXids.delete(encodeXid(branch))
     return withSession(this.#phaseTwoConnections, async (session) => {
       const wasLost = hasProof ? undefined : await watchForLoss(session)
       try {
@@ -179,6 +210,7 @@ export class MysqlDatabase implements XaDatabase {
         if (errnoOf(error) === Errno.unknownXid) return false
         throw error
       }
+      if (isDetached) return true
       if (!(await wasLost?.()) && !(await this.#isRowLocked(session, branch))) return true
       // The error is retryable only if the branch has a proof row. Without that row, later attempts
       // could not see that the branch still exists.
@@ -292,6 +324,12 @@ export class MysqlDatabase implements XaDatabase {
   #queryRows(sql: string): Promise<Rows> {
     return withSession(this.#phaseTwoConnections, async (session) => (await session.run(sql)).rows)
   }
+}
+
+/** Returns false for a read-only transaction, which needs no branch. Throws for any other error. */
+function explainProofError(branch: XaBranch, error: unknown): false {
+  if (errnoOf(error) === Errno.readOnly) return false
+  throw errnoOf(error) === Errno.duplicateEntry ? alreadyRolledBackError(branch, error) : error
 }
 
 async function checkDetachSupport(session: MysqlSession): Promise<void> {

@@ -72,6 +72,7 @@ export class Client implements ConnectionHandler {
     this.#statements = new Statements(channel.accepted.maxMessageBytes)
     const frontend: Frontend<WireLink> = {
       openLink: (server) => WireLink.open(server, this.#login),
+      pipelineOf: (link) => (ctx.options.pipelining === false ? undefined : link),
       readValue,
       joins: ctx.options.joins,
     }

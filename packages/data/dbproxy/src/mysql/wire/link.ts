@@ -8,7 +8,7 @@
  */
 import { FrameSplitter, type ByteReader } from '@settee/wire/internal'
 import { withoutJoin } from '../../engine/join.ts'
-import type { Link, Server, Statement } from '../../engine/ports.ts'
+import type { Link, Pipeline, Server, Statement } from '../../engine/ports.ts'
 import { dbproxyError } from '../../errors.ts'
 import { dial, type ServerSocket, type ClientOptions } from './dial.ts'
 import { decodeError, errorKind, ServerError } from './error-packet.ts'
@@ -30,7 +30,19 @@ import { charsetOfName, encodeText, type Charset } from './text.ts'
 /** The kind of packet that is expected next. A reply begins in one of the first three phases. */
 type Phase = 'first' | 'prepared' | 'rows' | 'columns' | 'definitions' | 'done'
 
-export class WireLink implements Link<Form, Buffer, Head> {
+interface ExpectedReply {
+  readonly phase: Phase
+  readonly sink: ReplySink
+}
+
+const allowMultiStatements = Buffer.of(command.setOption, 0, 0)
+const forbidMultiStatements = Buffer.of(command.setOption, 1, 0)
+
+function discardReply(phase: Phase, end: ReplySink['end']): ExpectedReply {
+  return { phase, sink: { take() {}, flush() {}, end } }
+}
+
+export class WireLink implements Link<Form, Buffer, Head>, Pipeline {
   readonly server: Server
   /** The server's id of each statement that has been prepared here. */
   readonly statementIds: WeakMap<object, number> = new WeakMap()
@@ -45,6 +57,10 @@ export class WireLink implements Link<Form, Buffer, Head> {
   )
   #sink: ReplySink | undefined
   #phase: Phase = 'done'
+  /** The replies that follow the current one. */
+  #laterReplies: ExpectedReply[] = []
+  #deferred: Buffer | undefined
+  #isInTransaction = false
   #error: Error | undefined
   #isContinued = false
   /** The number of definition lists (parameters, columns) that remain in the reply to a prepare. */
@@ -69,10 +85,78 @@ export class WireLink implements Link<Form, Buffer, Head> {
 
   /** `sink.end` is called exactly once, and never during this call. */
   request(messages: readonly Buffer[], phase: Phase, sink: ReplySink): void {
-    if (this.isClosed) return queueMicrotask(() => sink.end(this.#createLostError()))
-    this.#sink = sink
-    this.#phase = phase
-    for (const message of messages) this.send(message)
+    this.#requestAll(messages, [{ phase, sink }])
+  }
+
+  defer(text: string): void {
+    this.#deferred = this.#encodeQuery(text)
+  }
+
+  get hasDeferred(): boolean {
+    return this.#deferred !== undefined
+  }
+
+  async runDeferred(): Promise<void> {
+    const message = this.#deferred
+    this.#deferred = undefined
+    if (message !== undefined) await this.#requestOrClose([message], [], 'first')
+  }
+
+  /** Multiple statements are allowed only for this text, so that a client's text cannot hide any. */
+  async runAll(texts: readonly string[]): ReturnType<Pipeline['runAll']> {
+    let failure: Error | undefined
+    const noteFailure = (error: Error | undefined): void => void (failure = error)
+    await this.#requestOrClose(
+      [allowMultiStatements, this.#encodeQuery(texts.join(';')), forbidMultiStatements],
+      [discardReply('rows', this.#closeOnError), discardReply('first', noteFailure)],
+      'rows',
+    )
+    if (failure !== undefined) throw failure
+    return { isInTransaction: this.#isInTransaction }
+  }
+
+  /** Waits for one more reply after `replies`, and closes the connection if that is an error. */
+  async #requestOrClose(
+    messages: readonly Buffer[],
+    replies: ExpectedReply[],
+    lastPhase: Phase,
+  ): Promise<void> {
+    const error = await new Promise<Error | undefined>((resolve) =>
+      this.#requestAll(messages, [...replies, discardReply(lastPhase, resolve)]),
+    )
+    this.#closeOnError(error)
+    if (error !== undefined) throw error
+  }
+
+  readonly #closeOnError = (error: Error | undefined): void => {
+    if (error === undefined) return
+    this.#error = error
+    this.#closeAfterLoss()
+  }
+
+  #requestAll(messages: readonly Buffer[], replies: ExpectedReply[]): void {
+    if (this.isClosed)
+      return queueMicrotask(() => replies.at(-1)!.sink.end(this.#createLostError()))
+    const packets = messages.map((message) => encodePackets([message], 0))
+    if (this.#deferred !== undefined) {
+      packets.unshift(encodePackets([this.#deferred], 0))
+      replies.unshift(discardReply('first', this.#closeOnError))
+      this.#deferred = undefined
+    }
+    this.#laterReplies = replies
+    this.#expectNextReply()
+    this.#serverSocket.socket.write(packets.length === 1 ? packets[0]! : Buffer.concat(packets))
+  }
+
+  #expectNextReply(): void {
+    const reply = this.#laterReplies.shift()
+    this.#sink = reply?.sink
+    this.#phase = reply?.phase ?? 'done'
+    this.#error = undefined
+  }
+
+  #encodeQuery(text: string): Buffer {
+    return encodeText(String.fromCharCode(command.query) + text, this.charset)
   }
 
   /**
@@ -138,8 +222,7 @@ export class WireLink implements Link<Form, Buffer, Head> {
 
   async #query(text: string, shape: Shape | undefined): Promise<RowReader> {
     const reader = new RowReader(this, shape)
-    const message = encodeText(String.fromCharCode(command.query) + text, this.charset)
-    this.request([message], 'first', reader)
+    this.request([this.#encodeQuery(text)], 'first', reader)
     await reader.opened
     return reader
   }
@@ -187,6 +270,7 @@ export class WireLink implements Link<Form, Buffer, Head> {
   }
 
   #onPacket(reader: ByteReader): void {
+    if (this.#phase === 'done' && this.#laterReplies.length > 0) this.#end(this.#error)
     const { chunk: bytes, offset: start } = reader
     const end = start + reader.remaining
     const sink = this.#sink
@@ -223,6 +307,7 @@ export class WireLink implements Link<Form, Buffer, Head> {
   }
 
   #onStatus(status: number): void {
+    this.#isInTransaction = (status & statusFlag.inTransaction) !== 0
     this.hasEscapes = (status & statusFlag.noBackslashEscapes) === 0
     this.#phase = (status & statusFlag.moreResults) === 0 ? 'done' : 'first'
   }
@@ -244,7 +329,7 @@ export class WireLink implements Link<Form, Buffer, Head> {
 
   #end(error: Error | undefined): void {
     const sink = this.#sink
-    this.#sink = this.#error = undefined
+    this.#expectNextReply()
     this.resume()
     sink?.end(error)
   }
@@ -253,7 +338,9 @@ export class WireLink implements Link<Form, Buffer, Head> {
     if (this.isClosed) return
     this.isClosed = true
     this.#serverSocket.socket.destroy()
-    if (this.#sink !== undefined) this.#end(this.#error ?? this.#createLostError(cause))
+    if (this.#sink === undefined) return
+    const error = this.#error ?? this.#createLostError(cause)
+    while (this.#sink !== undefined) this.#end(error)
   }
 
   #createLostError(cause?: unknown): Error {

@@ -6,10 +6,11 @@ import { fromServer, headerBytes } from './messages.ts'
 const int8Oid = 20
 const firstCellOffset = headerBytes + 2
 const nullCell = Buffer.alloc(4, 0xff)
-const specialSigns: Readonly<Record<string, number>> = {
-  NaN: 0xc000,
-  Infinity: 0xd000,
-  '-Infinity': 0xf000,
+/** The server's binary forms of the numerics that have no digits. */
+const specialNumerics: Readonly<Record<string, string>> = {
+  NaN: '00000000c0000000',
+  Infinity: '00000000d0000020',
+  '-Infinity': '00000000f0000020',
 }
 
 /** @param binaryTypes the type of each column that has the binary format. */
@@ -43,9 +44,10 @@ function encodeNumber(text: string, binaryType: number | undefined): Buffer {
     bytes.writeBigInt64BE(BigInt(text))
     return bytes
   }
-  const value = parseDecimal(text in specialSigns ? '0' : text)
+  if (text in specialNumerics) return Buffer.from(specialNumerics[text]!, 'hex')
+  const value = parseDecimal(text)
   const { digits, weight } = toBase10000(value)
-  const sign = specialSigns[text] ?? (value.units < 0n ? 0x4000 : 0)
+  const sign = value.units < 0n ? 0x4000 : 0
   const words = [digits.length, weight, sign, value.scale, ...digits]
   return Buffer.from(words.flatMap((word) => [word >> 8, word]))
 }

@@ -151,11 +151,8 @@ function extendQuery(
     keepRowsUnparsed(): ReturnType<LinkQuery['keepRowsUnparsed']> {
       this.#isUnparsed = true
       return (sources) => {
-        const packet = assemblePacket(
-          this.#Packet!,
-          sources,
-          isBinary ? this.#visibleFields : undefined,
-        )
+        const binaryFields = isBinary ? this.#visibleFields : undefined
+        const packet = assemblePacket(this.#Packet!, sources, binaryFields)
         return this._rowParser.next(packet, this.#visibleFields, this.options)
       }
     }

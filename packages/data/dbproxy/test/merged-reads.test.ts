@@ -1,0 +1,3 @@
+import { testMergedReads } from './support/merged-reads.ts'
+
+testMergedReads('postgres')
