@@ -48,8 +48,9 @@ export async function openSqlClient(
       message: messageOf(error),
     }))
   if (cluster.kind === 'postgres') {
+    // `end` resolves before the sockets have closed, so a server that stops next may send an error.
     const open = (connectionString: string): pg.Pool =>
-      new pg.Pool({ connectionString, types: asText })
+      new pg.Pool({ connectionString, types: asText }).on('error', () => {})
     const pool = options ? shardedPostgres({ ...options, pools: poolsOf(open) }) : open(url)
     const client = await pool.connect()
     const runQuery = async (text: string, values: readonly unknown[]): Promise<QueryResult> => {
