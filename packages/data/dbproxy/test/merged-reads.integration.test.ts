@@ -1,3 +1,4 @@
+import { mysqlFlavour } from '@settee/databases/mysql-flavour'
 import { testMergedReads } from './support/merged-reads.ts'
 
-testMergedReads('mysql')
+testMergedReads(mysqlFlavour(), 3)

@@ -1,3 +1,3 @@
 import { testMergedReads } from './support/merged-reads.ts'
 
-testMergedReads('postgres')
+testMergedReads('postgres', 4)

@@ -45,6 +45,13 @@ for (const dialect of [postgresDialect, mysqlDialect]) {
     for (const [text, path] of paths) assert.equal((await explainOne(text)).path, path, text)
   })
 
+  test(`${dialect.name}: explain names the expression that a database must compute`, async () => {
+    const stepOf = async (output: string): Promise<string> =>
+      (await explainOne(`SELECT ${output} FROM orders`)).steps[1]!
+    assert.match(await stepOf('count(*), coalesce(sum(n), 0)'), /Settee combines/)
+    assert.match(await stepOf('count(*), 2 * sum(n)'), /because of 2 \* sum\(n\)$/)
+  })
+
   test(`${dialect.name}: shards apply the conditions that cannot change the answer`, async () => {
     for (const [rest, ...expected] of conditions) {
       const { steps } = await explainOne(`SELECT 1 FROM orders o ${rest}`)

@@ -1,7 +1,8 @@
 /** Sorts, groups and aggregates over four shards, compared with one database. */
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
-import { mysqlFlavour } from '@settee/databases/mysql-flavour'
+import { startMariadb } from '@settee/databases/mariadb'
+import { startMysql } from '@settee/databases/mysql'
 import pg from 'pg'
 import type { DialectName } from '../../src/engine/ports.ts'
 import { openSqlClient, type SqlClient } from './differential.ts'
@@ -95,11 +96,17 @@ async function compare(
 }
 
 /** @param step 1 tests all samples, and a larger step only some. */
-export function testMergedReads(kind: DialectName, step = 1): void {
+export function testMergedReads(flavour: DialectName | 'mariadb', step = 1): void {
+  const kind = flavour === 'postgres' ? flavour : 'mysql'
   const stack = new AsyncDisposableStack()
-  suite(`${kind}: merged values are those of one database`, () => {
+  suite(`${flavour}: merged values are those of one database`, () => {
     before(async () => {
-      proxy = await startWatchedProxy(stack, kind, rules)
+      proxy = await startWatchedProxy(
+        stack,
+        kind,
+        rules,
+        flavour === 'mariadb' ? startMariadb : startMysql,
+      )
       const { cluster, relayed } = proxy
       urls = [await cluster.createDatabase(), await proxy.listen()]
       one = stack.use(await openSqlClient(cluster, undefined, urls[0], true))
@@ -119,9 +126,7 @@ export function testMergedReads(kind: DialectName, step = 1): void {
         )
     })
     after(() => stack.disposeAsync())
-    for (const sample of samplesOf(kind === 'mysql' ? mysqlFlavour() : kind).filter(
-      (_, at) => at % step === 0,
-    )) {
+    for (const sample of samplesOf(flavour).filter((_, at) => at % step === 0)) {
       test(sample.type, async () => {
         const classes = await fill(sample)
         for (const [level, read] of reads) {

@@ -1,5 +1,4 @@
 /** Column types and values for the comparison of merged reads with one database. */
-import { mysqlFlavour } from '@settee/databases/mysql-flavour'
 import type { DialectName } from '../../src/engine/ports.ts'
 
 export interface Sample {
@@ -11,7 +10,7 @@ export interface Sample {
 }
 
 /** Padding, case, accents, expansions, contractions, and characters beyond the basic plane. */
-export const texts: readonly string[] =
+const texts: readonly string[] =
   '| |\t|a|A|a |a  |a\t|a \t|a\u0001|a b|a\u00a0|ä|ae|á|a\u0301|b|ß|ss|ßßß|sssssr|c|ch|cz|h|aa|å|z|_|ı|中|啊|あ|ア|เก|\uff5e|😀|😁'.split(
     '|',
   )
@@ -24,7 +23,7 @@ function isPlanDependent(text: string, type: string, collation: string): boolean
   if (collation.includes('nopad'))
     return type.startsWith('char') ? /\p{Cc}/u.test(text) : text.endsWith('\0')
   // MySQL compares a trailing no-break space like padding, but hashes it like a letter.
-  return mysqlFlavour() === 'mysql' && /unicode|czech/.test(collation) && text.endsWith('\u00a0')
+  return /unicode|czech/.test(collation) && text.endsWith('\u00a0')
 }
 
 function mysqlText(type: string, collation: string, local: Sample['local'] = 'order'): Sample {

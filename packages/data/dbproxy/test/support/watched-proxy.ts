@@ -12,7 +12,7 @@ import { listenMysql } from '../../src/mysql/wire/server.ts'
 import { postgresDialect } from '../../src/postgres/dialect.ts'
 import { listenPostgres } from '../../src/postgres/wire/server.ts'
 import type { ProxyOptions } from '../../src/server/listener.ts'
-import { startTestCluster, type TestCluster } from './cluster.ts'
+import { startTestCluster, type TestCluster, type TestClusterOptions } from './cluster.ts'
 
 export interface WatchedProxy {
   readonly cluster: TestCluster
@@ -29,10 +29,9 @@ export async function startWatchedProxy(
   stack: AsyncDisposableStack,
   kind: DialectName,
   rules: Rules,
+  startMysql: TestClusterOptions['startMysql'] = startMysqlFamily,
 ): Promise<WatchedProxy> {
-  const cluster = stack.use(
-    await startTestCluster(kind, { shardCount: 4, startMysql: startMysqlFamily }),
-  )
+  const cluster = stack.use(await startTestCluster(kind, { shardCount: 4, startMysql }))
   const sent: string[] = []
   const filters: WatchedProxy['filters'] = {}
   const { port } = new URL(cluster.urls.s0!)

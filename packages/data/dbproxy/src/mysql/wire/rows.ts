@@ -78,7 +78,12 @@ export function splitRow(
   const row = isBinary ? toBinaryRow(fields, columns, shownCount) : takeCells(fields, shownCount)
   const hidden: Cell[] = []
   for (let index = shownCount; index < columns.length; index++) {
-    hidden.push(skipNull(fields) ? null : decodeText(fields.counted(), columns[index]!.charset))
+    const start = skipNull(fields) ? undefined : fields.skip(fields.count())
+    hidden.push(
+      start === undefined
+        ? null
+        : decodeText(payload, columns[index]!.charset, start, fields.offset),
+    )
   }
   return { row, hidden, sizeBytes }
 }

@@ -33,13 +33,13 @@ export function charsetOfName(name: string): Charset | undefined {
 const windowsCharacters = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8DŽ\x8F\x90‘’“”•–—˜™š›œ\x9DžŸ'
 const escapeBase = 0xdc00
 
-export function decodeText(bytes: Buffer, charset: Charset, start = 0): string {
+export function decodeText(bytes: Buffer, charset: Charset, start = 0, end?: number): string {
   if (charset === 'latin1') {
-    const text = bytes.toString('latin1', start)
+    const text = bytes.toString('latin1', start, end)
     return text.replaceAll(/[\x80-\x9F]/g, (char) => windowsCharacters[char.charCodeAt(0) - 0x80]!)
   }
-  const text = bytes.toString('utf8', start)
-  return text.includes('\uFFFD') ? decodeWithEscapes(bytes.subarray(start)) : text
+  const text = bytes.toString('utf8', start, end)
+  return text.includes('\uFFFD') ? decodeWithEscapes(bytes.subarray(start, end)) : text
 }
 
 function decodeWithEscapes(bytes: Buffer): string {
