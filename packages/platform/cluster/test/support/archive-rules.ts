@@ -2,71 +2,15 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { test } from 'node:test'
-import { Archive, toViewJson } from '@settee/journal/internal/archive'
+import { Archive } from '@settee/journal/internal/archive'
 import type { ArchiveCursor, ArchiveOptions, ArchiveQuery } from '@settee/journal/internal/archive'
-import type { RecordCodec, TableLayout } from '@settee/journal/internal/archive'
 import { Tables } from '@settee/journal/internal/tables'
 import { createManualClock } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
 import { openTableDatabase } from '../../src/server/engine/table-database.ts'
-
-interface Item {
-  readonly id: number
-  readonly at: number
-  readonly key: string
-  readonly data: readonly string[]
-}
-
-const codec: RecordCodec<Item> = {
-  version: 1,
-  write({ id, at, key, data }, writer) {
-    for (const number of [id, at, data.length]) writer.number(number)
-    for (const text of [...data, key]) writer.text(text)
-  },
-  read: (reader) => ({
-    id: reader.number(),
-    at: reader.number(),
-    data: reader.list(() => reader.text()),
-    key: reader.text(),
-  }),
-  orderOf: ({ id }) => id,
-  idOf: () => 0,
-  startedAtOf: ({ at }) => at - 5,
-  endedAtOf: ({ at }) => at,
-  erasure: {
-    subjectOf: ({ key }) => key,
-    locate: (key) => ({ name: 'toy', key }),
-    erase: (item) => ({ ...item, data: [] }),
-  },
-}
-const startMs = 1_800_000_000_000
-const statusOf = ({ id }: Item): string => (id % 100 === 0 ? 'failed' : 'fine')
-const layout: TableLayout<Item> = {
-  usualStatus: 'fine',
-  views: { settee_toys: { id: 'order', toy_key: 'key', input: 'input', ended_at: 'endedAt' } },
-  rowOf: (item) => ({
-    name: 'toy',
-    key: item.key,
-    application: '',
-    status: statusOf(item),
-    facts: [],
-    children: [],
-    input: toViewJson(item.data[0]),
-  }),
-  sizeOf: () => 100,
-  orderAt: (at) => at - startMs,
-  abridge: (item) => ({ ...item, data: [] }),
-}
-
-const itemOf = (id: number): Item => ({
-  id,
-  at: startMs + id,
-  key: `k-${id}`,
-  data: [`secret-${id}`],
-})
-const range = (from: number, to: number): number[] =>
-  Array.from({ length: to - from + 1 }, (_, i) => from + i)
+import { testArchiveGroups } from './archive-group-rules.ts'
+import { codec, itemOf, layout, range, startMs, statusOf, type Item } from './archive-items.ts'
 
 /** The record with the id N is command N of the journal. Nothing runs unless a clock is advanced. */
 function createCluster(stack: AsyncDisposableStack, databaseUrl: string) {
@@ -399,4 +343,5 @@ export function testArchiveTables(name: string, urlOf: () => string): void {
       await run(createCluster(stack, urlOf()), stack)
     })
   }
+  testArchiveGroups(name, urlOf)
 }

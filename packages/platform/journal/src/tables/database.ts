@@ -33,12 +33,20 @@ export type TableValue = string | number | Uint8Array | null
  */
 export type Query = (text: string, values?: readonly TableValue[]) => Promise<TableAnswer>
 
+/** Repeats the first item, so that few prepared statements serve lists of all lengths. */
+export function padToPowerOfTwo<Item>(items: readonly Item[]): Item[] {
+  const length = 2 ** Math.ceil(Math.log2(items.length))
+  return Array.from({ length }, (_, i) => items[i] ?? items[0]!)
+}
+
 export interface TableDatabase {
   readonly dialect: TableDialect
   /** The `?cluster=` name; empty for SQLite. */
   readonly cluster: string
   /** The file or address, without user and password. */
   readonly shown: string
+  /** Identifies the connections, if other partitions use them too. */
+  readonly pool?: object
   /** Whether it is certain, without opening anything, that no table was ever created. */
   isUnused(): boolean
   /** Whether the database has a problem that an incident of its own reports. */
@@ -59,8 +67,11 @@ export interface TableDatabase {
    * @throws SETTEE_JOURNAL_NOT_LEADER unless the lease names this process now.
    */
   checkLeader(query: Query): Promise<void>
-  /** @throws SETTEE_JOURNAL_TABLE_AWAY unless the server has the journal as this process knows it. */
-  checkServer?(query: Query): Promise<void>
+  /**
+   * @param others have the same `pool`, and their journals are checked too.
+   * @throws SETTEE_JOURNAL_TABLE_AWAY unless the server has the journal as this process knows it.
+   */
+  checkServer?(query: Query, others?: readonly TableDatabase[]): Promise<void>
   /** Skips `prepare` if another partition in this database is running it, or has just done so. */
   prepareOnce?(key: string, prepare: () => Promise<void>): Promise<void>
   /** Closes the connections when their work has ended. Later work opens and closes its own. */

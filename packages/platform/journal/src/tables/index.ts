@@ -1,5 +1,5 @@
 /** The control plane's SQL tables, and the store of rows in them. */
-export { explainProblem, hasProblem, timeLimitsMs } from './database.ts'
+export { explainProblem, hasProblem, padToPowerOfTwo, timeLimitsMs } from './database.ts'
 export type { Purpose, Query, TableAnswer, TableDatabase } from './database.ts'
 export type { TableDialect, TableProblem, TableValue } from './database.ts'
 export { DelayedRemoval } from './delayed-removal.ts'

@@ -19,6 +19,8 @@ interface TransactionOptions {
   readonly purpose?: Purpose
   /** See `TableDatabase.use`. */
   readonly isOptional?: boolean
+  /** Other tables of the same `pool` whose rows an unfenced transaction writes too. */
+  readonly partitions?: readonly Tables[]
 }
 
 /** The words of CREATE TABLE that differ between the databases. */
@@ -56,6 +58,8 @@ export class Tables {
   readonly isShared: boolean
   /** The first column of every key, because several clusters may share a database. */
   readonly cluster: string
+  /** The same for all partitions that use the same connections. */
+  readonly pool: object
   readonly #database: TableDatabase
   readonly #preparations = new Map<TableSchema, Promise<void>>()
   readonly #found = new Set<TableSchema>()
@@ -65,6 +69,7 @@ export class Tables {
     this.dialect = database.dialect
     this.isShared = database.dialect !== 'sqlite'
     this.cluster = database.cluster
+    this.pool = database.pool ?? database
     this.#database = database
   }
 
@@ -103,13 +108,19 @@ export class Tables {
    */
   transaction<Result>(
     work: (query: Query) => Promise<Result>,
-    { isFenced = false, purpose = 'write', isOptional = false }: TransactionOptions = {},
+    {
+      isFenced = false,
+      purpose = 'write',
+      isOptional = false,
+      partitions = [],
+    }: TransactionOptions = {},
   ): Promise<Result> {
     const database = this.#database
+    const others = partitions.map((one) => one.#database)
     const run = async (query: Query): Promise<Result> => {
       await query(this.isShared ? 'BEGIN' : 'BEGIN IMMEDIATE')
       const result = await work(query)
-      await (isFenced ? database.checkLeader(query) : database.checkServer?.(query))
+      await (isFenced ? database.checkLeader(query) : database.checkServer?.(query, others))
       await query('COMMIT')
       return result
     }

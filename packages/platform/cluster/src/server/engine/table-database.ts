@@ -1,7 +1,7 @@
 /** The control plane's tables in the journal's database. */
 import { journalError } from '@settee/journal/internal'
-import { explainProblem, timeLimitsMs } from '@settee/journal/internal/tables'
-import type { Purpose, Query, TableDatabase } from '@settee/journal/internal/tables'
+import { explainProblem, padToPowerOfTwo, timeLimitsMs } from '@settee/journal/internal/tables'
+import type { Purpose, Query, TableAnswer, TableDatabase } from '@settee/journal/internal/tables'
 import type { TableProblem, TableValue } from '@settee/journal/internal/tables'
 import { findServerProblem, isLeaseHolder, type WriteFence } from '../../core/write-fence.ts'
 import type { EngineAddress } from '../database/address.ts'
@@ -62,6 +62,10 @@ export class SharedTables implements TableDatabase {
     this.#options = options
   }
 
+  get pool(): object {
+    return this.#owner
+  }
+
   get isFailing(): boolean {
     return this.#owner.isMonitored && this.#owner.health.isFailing
   }
@@ -120,26 +124,40 @@ export class SharedTables implements TableDatabase {
   }
 
   checkLeader(query: Query): Promise<void> {
-    return this.#checkLease(query, true)
+    return this.#checkLeases(query, [this], true)
   }
 
-  async checkServer(query: Query): Promise<void> {
-    if (this.#options.readFence !== undefined) await this.#checkLease(query, false)
+  async checkServer(query: Query, others: readonly TableDatabase[] = []): Promise<void> {
+    const all = [...new Set([this, ...(others as readonly SharedTables[])])]
+    const fenced = all.filter((one) => one.#options.readFence !== undefined)
+    if (fenced.length > 0) await this.#checkLeases(query, fenced, false)
   }
 
   async close(): Promise<void> {
     this.#options.onClosed?.()
   }
 
-  async #checkLease(query: Query, mustLead: boolean): Promise<void> {
+  async #checkLeases(query: Query, all: readonly SharedTables[], mustLead: boolean): Promise<void> {
     const { dialect } = this.#owner
-    const fence = this.#options.readFence?.()
+    const fences = all.map((one) => one.#options.readFence?.())
+    const select = `SELECT ${dialect.isPrimary} AS is_primary, cluster, leader, epoch, loss,
+      (${dialect.selectEnd('MAX', fromBatches)}) AS last FROM settee_lease WHERE cluster = ?`
+    const padded = padToPowerOfTwo(all)
     const { rows } = await query(
-      `SELECT ${dialect.isPrimary} AS is_primary, leader, epoch, loss,
-        (${dialect.selectEnd('MAX', fromBatches)}) AS last FROM settee_lease WHERE cluster = ?`,
-      [this.cluster, this.cluster],
+      padded.map(() => select).join(' UNION ALL '),
+      padded.flatMap(({ cluster }) => [cluster, cluster]),
     )
-    const [row] = rows
+    for (const [i, { cluster }] of all.entries()) {
+      const row = all.length === 1 ? rows[0] : rows.find((one) => one['cluster'] === cluster)
+      this.#checkLease(row, fences[i], mustLead)
+    }
+  }
+
+  #checkLease(
+    row: TableAnswer['rows'][number] | undefined,
+    fence: WriteFence | undefined,
+    mustLead: boolean,
+  ): void {
     if (!row?.['is_primary']) {
       const problem = row ? 'its server is not the primary' : 'its server has no such journal'
       throw explainProblem(this.shown, 'away', problem)

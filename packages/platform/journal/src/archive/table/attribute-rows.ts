@@ -3,7 +3,7 @@ import type { TableSchema } from '../../tables/tables.ts'
 import type { Attributes } from '../record-codec.ts'
 import type { Query, Row } from './database.ts'
 import type { Head } from './head.ts'
-import { ArrayBatch, ValuesBatch, type Columns } from './insert-batch.ts'
+import type { Columns, Inserts } from './insert-batch.ts'
 import { keyOf, type NewRecord, type RecordRows, type TableOptions } from './record-rows.ts'
 import { defineAttributeSchema, recordKey } from './schema.ts'
 import { toColumnText } from './sql-text.ts'
@@ -44,20 +44,22 @@ export class AttributeRows<Item> {
       await database.tables.prepare(this.#schema)
   }
 
-  async insert(query: Query, head: Head, records: readonly NewRecord<Item>[]): Promise<void> {
+  async insert(
+    query: Query,
+    head: Head,
+    inserts: Inserts,
+    records: readonly NewRecord<Item>[],
+  ): Promise<void> {
     const { codec, database } = this.#options
-    const Batch = database.dialect === 'mysql' ? ValuesBatch : ArrayBatch
-    let batch: ValuesBatch | ArrayBatch | undefined
     for (const { item } of records) {
       const attributes = codec.attributesOf?.(item)
       if (attributes === undefined) continue
       head.hasAttributes = true
-      batch ??= new Batch(this.#table, columns)
+      const batch = inserts.into(this.#table, columns)
       const key = [database.cluster, codec.orderOf(item), codec.idOf(item), codec.endedAtOf(item)]
       for (const pair of this.#toPairs(attributes)) batch.add([...key, ...pair])
       if (batch.isFull) await batch.send(query)
     }
-    await batch?.send(query)
   }
 
   async delete(query: Query, head: Head, row: Row): Promise<void> {

@@ -13,7 +13,11 @@ export interface ArchiveDatabase {
   readonly cluster: string
   /** Only for reading. */
   readonly query: Query
-  transaction<Result>(work: (query: Query) => Promise<Result>): Promise<Result>
+  /** @param partitions see `Tables.transaction`. */
+  transaction<Result>(
+    work: (query: Query) => Promise<Result>,
+    partitions?: readonly Tables[],
+  ): Promise<Result>
 }
 
 export function createDatabase(tables: Tables): ArchiveDatabase {
@@ -22,12 +26,10 @@ export function createDatabase(tables: Tables): ArchiveDatabase {
     dialect: tables.dialect,
     cluster: tables.cluster,
     query: async (text, values) => (await tables.query('search', text, values)).rows,
-    transaction: (work) =>
+    transaction: (work, partitions = []) =>
       tables.transaction(
         (query) => work(async (text, values) => (await query(text, values)).rows),
-        {
-          purpose: 'archive',
-        },
+        { purpose: 'archive', partitions },
       ),
   }
 }

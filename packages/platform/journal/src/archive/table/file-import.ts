@@ -53,8 +53,8 @@ export class FileImport<Item> {
       const items = [...byKey.values()].filter((item) => codec.endedAtOf(item) >= cutoff)
       await store.attributes.prepare(items)
       do {
-        await store.change(async (query, head) => {
-          await store.add(query, head, items.splice(0, recordsPerTransaction))
+        await store.change(async (query, head, inserts) => {
+          await store.add(query, head, inserts, items.splice(0, recordsPerTransaction))
           if (items.length === 0) await store.writeNote(query, subject, { at: 0, doneAt: 0 })
         })
       } while (items.length > 0)

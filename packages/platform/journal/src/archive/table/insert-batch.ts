@@ -1,11 +1,11 @@
 /** Collects rows, and inserts them with few statements. */
 import { ByteWriter } from '@settee/wire/internal'
-import type { Query, SqlValue } from './database.ts'
+import type { ArchiveDatabase, Query, SqlValue } from './database.ts'
 
-export interface InsertBatch {
+interface InsertBatch {
   readonly isFull: boolean
   /** Has one value for each column. */
-  add(values: readonly SqlValue[]): void
+  add(values: readonly SqlValue[], sizeBytes?: number): void
   /** Inserts the rows, and empties the batch. */
   send(query: Query): Promise<void>
 }
@@ -18,12 +18,33 @@ const typeOids = { int8: 20, text: 25, bytea: 17 } as const
 const statementSizes = [256, 64, 16, 4, 1]
 /** Rows are encoded without a pause until the batch is full. */
 const maxRows = 256
+const maxBytes = 2 ** 21
+
+/** The unsent rows of one transaction. The partitions of a module share a table, and so a batch. */
+export class Inserts {
+  readonly #Batch: typeof ValuesBatch | typeof ArrayBatch
+  readonly #batches = new Map<string, InsertBatch>()
+
+  constructor(dialect: ArchiveDatabase['dialect']) {
+    this.#Batch = dialect === 'mysql' ? ValuesBatch : ArrayBatch
+  }
+
+  into(table: string, columns: Columns): InsertBatch {
+    if (!this.#batches.has(table)) this.#batches.set(table, new this.#Batch(table, columns))
+    return this.#batches.get(table)!
+  }
+
+  async send(query: Query): Promise<void> {
+    for (const batch of this.#batches.values()) await batch.send(query)
+  }
+}
 
 /** For MySQL: a list of values for each row. */
-export class ValuesBatch implements InsertBatch {
+class ValuesBatch implements InsertBatch {
   readonly #insert: string
   readonly #row: string
   #rows: (readonly SqlValue[])[] = []
+  #sizeBytes = 0
 
   constructor(table: string, columns: Columns) {
     const names = Object.keys(columns)
@@ -32,10 +53,11 @@ export class ValuesBatch implements InsertBatch {
   }
 
   get isFull(): boolean {
-    return this.#rows.length >= maxRows
+    return this.#rows.length >= maxRows || this.#sizeBytes > maxBytes
   }
 
-  add(values: readonly SqlValue[]): void {
+  add(values: readonly SqlValue[], sizeBytes = 0): void {
+    this.#sizeBytes += sizeBytes
     this.#rows.push(values)
   }
 
@@ -45,6 +67,7 @@ export class ValuesBatch implements InsertBatch {
       const text = this.#insert + Array<string>(size).fill(this.#row).join(', ')
       await query(text, this.#rows.splice(0, size).flat())
     }
+    this.#sizeBytes = 0
   }
 }
 
@@ -54,11 +77,12 @@ export class ValuesBatch implements InsertBatch {
  *
  *     dimensions 1 | has nulls | type oid | count | lower bound 1 | for each item: length or -1, bytes
  */
-export class ArrayBatch implements InsertBatch {
+class ArrayBatch implements InsertBatch {
   readonly #text: string
   readonly #oids: readonly number[]
   readonly #writers: readonly ByteWriter[]
   #count = 0
+  #sizeBytes = 0
 
   constructor(table: string, columns: Columns) {
     const types = Object.values(columns)
@@ -69,10 +93,11 @@ export class ArrayBatch implements InsertBatch {
   }
 
   get isFull(): boolean {
-    return this.#count >= maxRows
+    return this.#count >= maxRows || this.#sizeBytes > maxBytes
   }
 
-  add(values: readonly SqlValue[]): void {
+  add(values: readonly SqlValue[], sizeBytes = 0): void {
+    this.#sizeBytes += sizeBytes
     for (let i = 0; i < values.length; i++) {
       const writer = this.#writers[i]!
       if (this.#count === 0) for (const word of [1, 1, this.#oids[i]!, 0, 1]) writer.u32(word)
@@ -90,7 +115,7 @@ export class ArrayBatch implements InsertBatch {
       this.#writers.map((writer) => writer.bytes()),
     )
     for (const writer of this.#writers) writer.reset()
-    this.#count = 0
+    this.#count = this.#sizeBytes = 0
   }
 }
 

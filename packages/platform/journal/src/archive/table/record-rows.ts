@@ -2,7 +2,7 @@
 import { messageOf } from '@settee/kit/internal'
 import { RecordWriter, type RecordCodec } from '../record-codec.ts'
 import type { ArchiveDatabase, Query, Row, SqlValue } from './database.ts'
-import { ArrayBatch, placeholders, ValuesBatch, type Columns } from './insert-batch.ts'
+import { placeholders, type Columns, type Inserts } from './insert-batch.ts'
 import type { TableLayout } from './layout.ts'
 import { decodePieces, encodePiece, encodePieces } from './record-pieces.ts'
 import type { ServerTraits } from './schema.ts'
@@ -30,11 +30,11 @@ const insertedColumns: Columns = {
   name: 'text', item_key: 'text', application: 'text', status: 'text', detail: 'text', input: 'text',
   result: 'text', record: 'bytea', part_count: 'int8', size_bytes: 'int8',
 }
+const mysqlColumns: Columns = { ...insertedColumns, ended_at: 'text' }
 const jsonColumns = ['detail', 'input', 'result'] as const
 const isRecord = 'ord = ? AND item_id = ? AND ended_ms = ?'
 /** A larger record is stored in parts, and a larger JSON text with a statement of its own. */
 const maxInlineLength = 2 ** 16
-const maxStatementBytes = 2 ** 21
 /** The approximate size of the fixed columns and the index entries. */
 const rowOverheadBytes = 350
 
@@ -57,28 +57,30 @@ export class RecordRows<Item> {
   }
 
   /** @returns the size of the new rows in bytes. */
-  async insert(query: Query, records: readonly NewRecord<Item>[]): Promise<number> {
+  async insert(
+    query: Query,
+    inserts: Inserts,
+    records: readonly NewRecord<Item>[],
+  ): Promise<number> {
     const { database, codec } = this.#options
     const isMysql = database.dialect === 'mysql'
-    const batch = isMysql
-      ? new ValuesBatch(this.table, { ...insertedColumns, ended_at: 'text' })
-      : new ArrayBatch(this.table, insertedColumns)
-    let [sizeBytes, sentBytes] = [0, 0]
+    const batch = inserts.into(this.table, isMysql ? mysqlColumns : insertedColumns)
+    let sizeBytes = 0
     for (const record of records) {
       const piece = this.#encodeIfSmall(record.item)
       const row = piece ? this.#encodeRow(record, piece) : await this.#insertParts(query, record)
-      batch.add(isMysql ? [...row.values, toDatetime(codec.endedAtOf(record.item))] : row.values)
+      batch.add(
+        isMysql ? [...row.values, toDatetime(codec.endedAtOf(record.item))] : row.values,
+        row.sizeBytes,
+      )
       sizeBytes += row.sizeBytes
-      const isLarge = row.largeJson.length > 0 || sizeBytes - sentBytes > maxStatementBytes
-      if (!batch.isFull && !isLarge) continue
+      if (!batch.isFull && row.largeJson.length === 0) continue
       await batch.send(query)
-      sentBytes = sizeBytes
       for (const [column, json] of row.largeJson) {
         const update = `UPDATE ${this.table} SET ${column} = ? WHERE cluster = ? AND ${isRecord}`
         await query(update, [json, ...row.values.slice(0, 4)])
       }
     }
-    await batch.send(query)
     return sizeBytes
   }
 

@@ -15,6 +15,7 @@ import type { BlockStore, Problem } from '../block-store.ts'
 import type { Erasure } from '../erasure.ts'
 import { takeFirst, type ArchivePage, type ArchiveQuery } from '../search.ts'
 import type { ArchiveStatus } from '../status.ts'
+import { groupOf, type ArchiveGroup } from './archive-group.ts'
 import { Backlog, gapsWith, type Waiting } from './backlog.ts'
 import { createDatabase } from './database.ts'
 import { FileImport } from './file-import.ts'
@@ -39,7 +40,6 @@ export interface TableArchiveOptions<Item> extends Omit<TableOptions<Item>, 'dat
   readonly maxScannedRows: number
 }
 
-const intervalMs = 250
 /** A follower writes if its backlog has not shrunk for this long. */
 const takeOverMs = 3000
 /** A backlog that has not been emptied of its records for this long is reported. */
@@ -50,6 +50,8 @@ const removalIntervalMs = 60_000
 const viewRetryMs = 5000
 const maxBatchRecords = 4096
 const maxBatchBytes = 2 ** 23
+/** A larger batch gains nothing from sharing a transaction, and would delay the others. */
+const maxSharedBytes = 2 ** 20
 /** A list does not wait longer for the status of the archive. */
 const maxStatusMs = 5000
 
@@ -58,6 +60,7 @@ export class TableArchive<Item> {
   viewProblem: Problem | undefined
   readonly #options: TableArchiveOptions<Item>
   readonly #backlog: Backlog<Item>
+  readonly #group: ArchiveGroup
   readonly #import: FileImport<Item>
   readonly #recordSchema: TableSchema
   readonly #viewSchema: TableSchema
@@ -71,7 +74,7 @@ export class TableArchive<Item> {
   #releasedAtMs = 0
   #maintainAtMs = 0
   #running: Promise<void> | undefined
-  #timer: Timer
+  readonly #timer: Timer
   #isClosed = false
 
   constructor(options: TableArchiveOptions<Item>) {
@@ -81,7 +84,8 @@ export class TableArchive<Item> {
     this.#recordSchema = defineRecordSchema(options.name, options.layout)
     this.#viewSchema = defineViewSchema(options.name, options.layout)
     this.#releasedAtMs = options.clock.monotonic()
-    this.#timer = options.clock.after(intervalMs, this.#onTimer)
+    this.#group = groupOf(options.tables, options.clock)
+    this.#timer = this.#group.onInterval(this.#onTimer)
   }
 
   /**
@@ -185,7 +189,6 @@ export class TableArchive<Item> {
   readonly #onTimer = (): void => {
     const { clock, tables } = this.#options
     const nowMs = clock.monotonic()
-    this.#timer = clock.after(intervalMs, this.#onTimer)
     // The time in which the whole database fails does not count as a delay of the archive.
     if (this.#backlog.start >= this.#mark.end || tables.isFailing)
       this.#mark = { end: this.#backlog.end, atMs: nowMs }
@@ -231,7 +234,7 @@ export class TableArchive<Item> {
     const store = await this.#open()
     const backlog = this.#backlog
     if (!isLeading()) {
-      const head = await store.readHead()
+      const head = await store.readHead(this.#group)
       const { start } = backlog
       backlog.releaseWritten(head)
       if (backlog.start > start || backlog.isEmpty) this.#releasedAtMs = clock.monotonic()
@@ -263,9 +266,11 @@ export class TableArchive<Item> {
       items.push(completing === undefined ? item : await completing)
     }
     await store.attributes.prepare(items)
-    await store.change(async (query, head) => {
+    const isShared = this.#failure === undefined && sizeBytes <= maxSharedBytes
+    const group = isShared ? this.#group : undefined
+    await store.change(async (query, head, inserts) => {
       head.gaps = gapsWith(head, loss)
-      await store.add(query, head, items)
+      await store.add(query, head, inserts, items)
       // A batch that ends in the middle of a command has not reached that command's index.
       const index = batch.at(-1)?.index ?? loss!.index
       head.index = following?.index === index ? index - 1 : index
@@ -273,7 +278,7 @@ export class TableArchive<Item> {
         (at, { item }) => Math.max(at, codec.endedAtOf(item)),
         Math.max(head.reachedAt, loss?.to ?? 0),
       )
-    })
+    }, group)
     backlog.releaseTo(start + batch.length)
     if (backlog.loss === loss) backlog.loss = undefined
     return following !== undefined
@@ -304,8 +309,9 @@ export class TableArchive<Item> {
         since: this.viewProblem?.since ?? clock.now(),
       }
     }
-    const hasMore = (await store?.removeBefore(this.#cutoff())) ?? false
-    if (!hasMore) this.#maintainAtMs = clock.monotonic() + pauseMs
+    const hasMore = (await store?.removeBefore(this.#cutoff(), this.#group)) ?? false
+    // All archives are due at the same time, so that one statement reads their heads.
+    if (!hasMore) this.#maintainAtMs = (Math.floor(clock.monotonic() / pauseMs) + 1) * pauseMs
     return hasMore
   }
 

@@ -4,10 +4,13 @@
  */
 import { hash } from 'node:crypto'
 import type { Erasure } from '../erasure.ts'
+import type { ArchiveGroup } from './archive-group.ts'
 import { AttributeRows } from './attribute-rows.ts'
+import { changeHeads, type HeadOwner, type Work } from './change.ts'
+import { isArchive, selectHeads, type ArchiveKey } from './head-rows.ts'
 import { createHead, decodeHead, type Head } from './head.ts'
-import type { Query, Row, SqlValue } from './database.ts'
-import { placeholders } from './insert-batch.ts'
+import type { ArchiveDatabase, Query, Row, SqlValue } from './database.ts'
+import { placeholders, type Inserts } from './insert-batch.ts'
 import { keyOf, RecordRows, storedColumns } from './record-rows.ts'
 import type { NewRecord, TableOptions } from './record-rows.ts'
 import { readServerTraits, toTime } from './schema.ts'
@@ -19,7 +22,7 @@ interface Note {
   readonly doneAt: number
 }
 
-const isArchive = 'cluster = ? AND archive = ?'
+const missingHead = 'its row in settee_archive is missing'
 /** Lists of values are padded to this length, so that one prepared statement serves all. */
 const listLength = 128
 const maxRemovedRows = 2000
@@ -40,50 +43,55 @@ export async function openTableStore<Item>(options: TableOptions<Item>): Promise
   return new TableStore(options, rows)
 }
 
-export class TableStore<Item> {
+export class TableStore<Item> implements HeadOwner {
   readonly options: TableOptions<Item>
   readonly rows: RecordRows<Item>
   readonly attributes: AttributeRows<Item>
-  /** As it was last read or written. */
+  readonly database: ArchiveDatabase
+  readonly key: ArchiveKey
   head: Head = createHead()
-  readonly #key: readonly string[]
 
   constructor(options: TableOptions<Item>, rows: RecordRows<Item>) {
     this.options = options
+    this.database = options.database
     this.rows = rows
     this.attributes = new AttributeRows(options, rows)
-    this.#key = [options.database.cluster, options.name]
+    this.key = [options.database.cluster, options.name]
   }
 
-  async readHead(): Promise<Head> {
-    return (this.head = await this.#selectHead(this.options.database.query, ''))
+  /** @param group reads the heads of other archives with the same statement. */
+  async readHead(group?: ArchiveGroup): Promise<Head> {
+    const text = group
+      ? await group.selectHead(this)
+      : (await selectHeads(this.database.query, [this.key]))[0]
+    if (text === undefined) throw new Error(missingHead)
+    return (this.head = decodeHead(text))
   }
 
-  /** Runs `work` while the head is locked, and stores the changes that it makes to the head. */
-  async change<Result>(work: (query: Query, head: Head) => Promise<Result>): Promise<Result> {
-    const { head, result } = await this.options.database.transaction(async (query) => {
-      const lockedHead = await this.#selectHead(query, 'FOR UPDATE')
-      const before = JSON.stringify(lockedHead)
-      const workResult = await work(query, lockedHead)
-      const after = JSON.stringify(lockedHead)
-      const update = `UPDATE settee_archive SET head = ? WHERE ${isArchive}`
-      if (after !== before) await query(update, [after, ...this.#key])
-      return { head: lockedHead, result: workResult }
-    })
-    this.head = head
-    return result
+  /**
+   * Runs `work` while the head is locked, and stores the changes that it makes to the head.
+   * @param group shares the transaction with other archives. `work` may then run twice.
+   */
+  async change<Result>(work: Work<Result>, group?: ArchiveGroup): Promise<Result> {
+    let result: Result | undefined
+    const keepResult: Work<Result> = async (...args) => (result = await work(...args))
+    const change = { owner: this, work: keepResult }
+    const isMade =
+      (await group?.tryChange(change)) || (await changeHeads([change], 'FOR UPDATE')).length > 0
+    if (!isMade) throw new Error(missingHead)
+    return result as Result
   }
 
   /** Stores those of the records that the table lacks, without the data that was erased. */
-  async add(query: Query, head: Head, items: readonly Item[]): Promise<void> {
+  async add(query: Query, head: Head, inserts: Inserts, items: readonly Item[]): Promise<void> {
     const { codec, layout } = this.options
     const records = await this.#applyErasures(
       query,
       head,
       await this.#omitStored(query, head, items),
     )
-    head.sizeBytes += await this.rows.insert(query, records)
-    await this.attributes.insert(query, head, records)
+    head.sizeBytes += await this.rows.insert(query, inserts, records)
+    await this.attributes.insert(query, head, inserts, records)
     head.count += records.length
     for (const { item } of records) {
       const [order, endedAt] = [codec.orderOf(item), codec.endedAtOf(item)]
@@ -96,7 +104,9 @@ export class TableStore<Item> {
   }
 
   /** Removes some of the records that ended before `cutoff`. @returns whether more remain. */
-  removeBefore(cutoff: number): Promise<boolean> {
+  async removeBefore(cutoff: number, group: ArchiveGroup): Promise<boolean> {
+    const { oldestAt, gaps } = await this.readHead(group)
+    if ((oldestAt ?? Infinity) >= cutoff && gaps.every(({ to }) => to >= cutoff)) return false
     const { dialect, cluster } = this.options.database
     const { table } = this.rows
     const time = toTime(dialect, '?')
@@ -145,7 +155,7 @@ export class TableStore<Item> {
       'order' in place
         ? ['ord = ?', [place.order]]
         : ['item_key = ? AND name = ?', [toText(place.key), toText(place.name)]]
-    return this.change(async (query, head) => {
+    return this.change(async (query, head, inserts) => {
       const rows = await query(
         `SELECT ${storedColumns} FROM ${this.rows.table} WHERE cluster = ? AND ${condition}
           AND ended_ms <= ? AND erased_ms IS NULL LIMIT ${maxErasedRows}`,
@@ -160,7 +170,7 @@ export class TableStore<Item> {
         if (typeof stored === 'string') head.count--
         else {
           const item = codec.erasure!.erase(stored.item)
-          head.sizeBytes += await this.rows.insert(query, [{ item, erasedAt: at }])
+          head.sizeBytes += await this.rows.insert(query, inserts, [{ item, erasedAt: at }])
         }
       }
       const isDone = rows.length < maxErasedRows
@@ -178,20 +188,11 @@ export class TableStore<Item> {
         ? 'INSERT INTO settee_archive_note (at_ms, done_ms, cluster, archive, subject) VALUES (?, ?, ?, ?, ?)'
         : `UPDATE settee_archive_note SET at_ms = ?, done_ms = ? WHERE ${isArchive} AND subject = ?`
     const times = [Math.max(at, earlier?.at ?? at), Math.max(doneAt, earlier?.doneAt ?? doneAt)]
-    await query(text, [...times, ...this.#key, digestOf(subject)])
+    await query(text, [...times, ...this.key, digestOf(subject)])
   }
 
   async hasNote(subject: string): Promise<boolean> {
     return (await this.#readNotes(this.options.database.query, [subject])).size > 0
-  }
-
-  async #selectHead(query: Query, lock: string): Promise<Head> {
-    const [row] = await query(
-      `SELECT head FROM settee_archive WHERE ${isArchive} ${lock}`,
-      this.#key,
-    )
-    if (row === undefined) throw new Error('its row in settee_archive is missing')
-    return decodeHead(String(row['head']))
   }
 
   /** Only a record that ended no later than a stored one can be stored already. */
@@ -233,7 +234,7 @@ export class TableStore<Item> {
   async #readNotes(query: Query, subjects: readonly string[]): Promise<Map<string, Note>> {
     const byDigest = new Map(subjects.map((subject) => [digestOf(subject), subject]))
     const select = `SELECT subject, at_ms, done_ms FROM settee_archive_note WHERE ${isArchive} AND subject`
-    const rows = await selectIn(query, select, this.#key, [...byDigest.keys()])
+    const rows = await selectIn(query, select, this.key, [...byDigest.keys()])
     return new Map(
       rows.map((row) => [
         byDigest.get(String(row['subject']))!,
