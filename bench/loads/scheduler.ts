@@ -1,10 +1,24 @@
 /** The load of `scheduler --against`: empty jobs, from `enqueue` until the handler has run. */
 import { createApp, jobs, schedule } from 'settee'
-import type { Load, Operations, Setup } from '../src/against/load.ts'
+import type { Load, Operations, Setup, Workload } from '../src/against/load.ts'
 import { startApp } from './support/application.ts'
 import { createArrivals } from './support/arrivals.ts'
+import { inPostgres } from './support/journal.ts'
 
 const bulkSize = 500
+
+const bulks: Workload = {
+  title: `jobs in bulks of ${bulkSize}`,
+  cases: [{ inFlight: 1, warmUpCount: 100 }],
+  itemsPerOperation: bulkSize,
+  async start(setup) {
+    const { operate } = await startJobs(setup)
+    // There is no bulk enqueue, but enqueues in the same turn are sent together.
+    const enqueueBulk = (bulk: number): Promise<unknown>[] =>
+      Array.from({ length: bulkSize }, (_, i) => operate(bulk * bulkSize + i))
+    return { operate: (bulk) => Promise.all(enqueueBulk(bulk)) }
+  },
+}
 
 export const load: Load = {
   workloads: {
@@ -16,19 +30,10 @@ export const load: Load = {
       ],
       start: startJobs,
     },
-    bulk: {
-      title: `jobs in bulks of ${bulkSize}`,
-      cases: [{ inFlight: 1, warmUpCount: 100 }],
-      itemsPerOperation: bulkSize,
-      async start(setup) {
-        const { operate } = await startJobs(setup)
-        // There is no bulk enqueue, but enqueues in the same turn are sent together.
-        const enqueueBulk = (bulk: number): Promise<unknown>[] =>
-          Array.from({ length: bulkSize }, (_, i) => operate(bulk * bulkSize + i))
-        return { operate: (bulk) => Promise.all(enqueueBulk(bulk)) }
-      },
-    },
+    bulk: bulks,
+    'bulk-postgres': inPostgres(bulks),
   },
+  usual: ['single', 'bulk'],
 }
 
 async function startJobs(setup: Setup): Promise<Operations> {

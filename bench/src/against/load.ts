@@ -13,6 +13,8 @@ export interface Workload {
   readonly cases: readonly Case[]
   /** Each side gets a new server of this kind, whose CPU time counts. Default: none. */
   readonly database?: 'postgres' | 'mysql'
+  /** If true, the server has its journal in that database instead of in files. */
+  readonly hasJournalInDatabase?: boolean
   /** If true, `start` runs the baseline's shop, which starts `settee server` itself. */
   readonly usesShop?: boolean
   /** For an operation that is a bulk. The figures are per item. Default 1. */

@@ -31,10 +31,12 @@ export async function startSide(
   project: Project,
   plan: Plan,
 ): Promise<Side> {
-  const { database: kind, usesShop } = plan.workload
+  const { database: kind, usesShop, hasJournalInDatabase = false } = plan.workload
   const application = await startApplication(stack, project, plan)
-  const database = kind && stack.adopt(await startDatabase(kind), (one) => one.stop())
-  const ownServer = usesShop ? undefined : await startServer(stack, project)
+  const database =
+    kind && stack.adopt(await startDatabase(kind, hasJournalInDatabase), (one) => one.stop())
+  const journalFlags = hasJournalInDatabase ? [`--journal=${database!.url}`] : []
+  const ownServer = usesShop ? undefined : await startServer(stack, project, journalFlags)
   const argv = [`--url=${ownServer?.url}`, '--log.level=warn', '--observe.traces=false']
   // The application shuts down while its server and database still run.
   stack.defer(async () => void (application.isRunning() && (await application.ask('stop'))))
@@ -77,17 +79,24 @@ async function startApplication(
   return child
 }
 
-function startDatabase(kind: 'postgres' | 'mysql'): ReturnType<typeof startPostgres> {
-  return kind === 'mysql' ? startMysql() : startPostgres()
+function startDatabase(
+  kind: 'postgres' | 'mysql',
+  isDurable: boolean,
+): ReturnType<typeof startPostgres> {
+  return kind === 'mysql' ? startMysql() : startPostgres(isDurable ? { args: ['--fsync=on'] } : {})
 }
 
-async function startServer(stack: AsyncDisposableStack, project: Project): Promise<Server> {
+async function startServer(
+  stack: AsyncDisposableStack,
+  project: Project,
+  journalFlags: readonly string[],
+): Promise<Server> {
   const { path } = stack.use(mkdtempDisposableSync(join(project.folder, 'data-')))
   const port = await freePort()
   const anyPorts = ['tx', 'registry', 'observe'].map((name) => `--${name}.port=0`)
   const flags = [`--data=${path}`, `--http.port=${port}`, '--log.level=warn', ...anyPorts]
   const command = [...environmentWordsOf(project), ...setteeCommandOf(project.folder), 'server']
-  const pid = await launchServer(stack, port, [...command, ...flags])
+  const pid = await launchServer(stack, port, [...command, ...flags, ...journalFlags])
   const url = `http://127.0.0.1:${port}`
   await until(async () => (await fetch(`${url}/actuator/readiness`)).ok)
   return { pid, url }
