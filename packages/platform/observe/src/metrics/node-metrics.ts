@@ -20,9 +20,9 @@ const gcKinds: Readonly<Record<number, string>> = {
 
 /**
  * The sampling interval of the event loop delay. Node includes this interval in each sample, so it
- * is subtracted from the reported delay.
+ * is subtracted from the reported delay. Each sample wakes an idle process.
  */
-const samplePeriodMs = 10
+const samplePeriodMs = 100
 
 /** Starts measuring, and returns a function that stops it. */
 export function measureNode(meter: Meter): () => void {
