@@ -12,6 +12,9 @@ import type { FastBuffer } from './fast-buffer.ts'
 const two32 = 2 ** 32
 const noBytes = Buffer.alloc(0) as FastBuffer
 const noView = viewOf(noBytes)
+const maxShortBytes = 24
+/** Recently decoded ASCII texts. */
+const shortTexts = Array<string>(256).fill('')
 
 export class ByteReader {
   #bytes = noBytes
@@ -114,7 +117,8 @@ export class ByteReader {
 
   utf8(size: number): string {
     const at = this.#advance(size)
-    return this.#bytes.utf8Slice(at, at + size)
+    const isShort = size > 0 && size <= maxShortBytes
+    return isShort ? decodeShort(this.#bytes, at, size) : this.#bytes.utf8Slice(at, at + size)
   }
 
   skip(size: number): void {
@@ -144,4 +148,19 @@ function asBuffer(bytes: Uint8Array): FastBuffer {
 
 function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+}
+
+/** Most short texts are names that repeat. Reusing the string saves decoding and hashing it. */
+function decodeShort(bytes: FastBuffer, at: number, size: number): string {
+  const slot = (size * 61 + bytes[at]! * 7 + bytes[at + (size >> 1)]!) & 255
+  const known = shortTexts[slot]!
+  if (known.length === size) {
+    let i = size - 1
+    while (i >= 0 && known.charCodeAt(i) === bytes[at + i]) i--
+    if (i < 0) return known
+  }
+  const text = bytes.utf8Slice(at, at + size)
+  // With equal lengths, each character is ASCII, or is U+FFFD and equals no byte.
+  if (text.length === size) shortTexts[slot] = text
+  return text
 }

@@ -35,6 +35,8 @@ export class ByteWriter {
   #bytes = noBytes
   #view = noView
   #length = 0
+  /** The last result of `bytes()` in this arena. Consecutive records often have the same size. */
+  #written: Buffer = noBytes
   readonly #maxBytes: number
 
   /**
@@ -70,7 +72,9 @@ export class ByteWriter {
 
   /** The written bytes, valid until the next write or reset. */
   bytes(start = 0): Buffer {
-    return this.#bytes.subarray(start, this.#length)
+    if (start !== 0 || this.#length === 0) return this.#bytes.subarray(start, this.#length)
+    if (this.#written.length !== this.#length) this.#written = this.#bytes.subarray(0, this.#length)
+    return this.#written
   }
 
   /** Returns the written bytes, which the caller may keep. The writer continues in a new arena. */
@@ -78,6 +82,7 @@ export class ByteWriter {
     const writtenBytes = this.#bytes.subarray(0, this.#length)
     this.#bytes = allocate(Math.min(nextBytes, this.#maxBytes))
     this.#view = viewOf(this.#bytes)
+    this.#written = noBytes
     this.#length = 0
     return writtenBytes
   }
@@ -94,7 +99,7 @@ export class ByteWriter {
     if (this.#bytes.length !== pooledArenaBytes || pooledArenas.length === maxPooledArenas) return
     pooledArenas.push(this.#bytes)
     pooledViews.push(this.#view)
-    this.#bytes = noBytes
+    this.#bytes = this.#written = noBytes
     this.#view = noView
   }
 
@@ -173,6 +178,7 @@ export class ByteWriter {
           'send less at a time or raise the limit',
       )
     }
+    this.#written = noBytes
     if (
       this.#bytes === noBytes &&
       neededBytes <= pooledArenaBytes &&

@@ -1,6 +1,7 @@
 /** Tests the field codecs of kit, which need the reader and writer of this package. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { createContext, runInContext } from 'node:vm'
 import fc from 'fast-check'
 import { bytes, flag, list, struct, text, uint, type Field } from '@settee/kit/internal/fields'
 import { ByteReader, ByteWriter } from './internal.ts'
@@ -30,6 +31,41 @@ it('every value survives a round trip', () => {
     { seed: 1 },
   )
   assert.equal(decode(text, encode(text, '\uFEFFa')), '\uFEFFa')
+})
+
+it('a struct accepts any names, also where generating code is forbidden', (t) => {
+  const names = ['a', '__proto__', '"]\\\n', 'writer']
+  const value = Object.fromEntries(names.map((name, i) => [name, i]))
+  const check = (): void => {
+    const field = struct<typeof value>(Object.fromEntries(names.map((name) => [name, uint])))
+    assert.deepEqual([encode(field, value), decode(field, '00010203')], ['00010203', value])
+    assert.deepEqual(decode(struct({}), ''), {})
+  }
+  check()
+  const forbidden = createContext({}, { codeGeneration: { strings: false } })
+  for (const name of ['Function', 'EvalError'] as const)
+    t.mock.property(globalThis, name, runInContext(name, forbidden) as never)
+  check()
+})
+
+it('a short text is decoded the same, whichever were decoded before it', () => {
+  const byte = fc.constantFrom(0x61, 0x62, 0xc3, 0xa9, 0xe9, 0xfd)
+  for (const sample of fc.sample(fc.array(byte, { maxLength: 4 }), { seed: 1, numRuns: 5000 })) {
+    const chunk = Buffer.from(sample)
+    assert.equal(new ByteReader(chunk).utf8(chunk.length), chunk.toString())
+  }
+})
+
+it('a writer returns the current bytes after each change of its arena', () => {
+  const writer = new ByteWriter(0)
+  const lend = () => (writer.release(), new ByteWriter(0).u8(99))
+  const changes = [() => {}, lend, () => writer.take(), () => writer.raw(Buffer.alloc(9999))]
+  for (const [i, change] of changes.entries()) {
+    change()
+    writer.reset()
+    writer.u8(i)
+    assert.deepEqual([...writer.bytes()], [i])
+  }
 })
 
 it('a number takes seven bits a byte, and must be whole', () => {

@@ -8,7 +8,7 @@
  *
  * With 25 million rows, one in 10^16 new names is mistaken for a known one.
  */
-import { hash32 } from './hash.ts'
+import { hash96 } from './hash.ts'
 
 /** Longer than any pause between two retries of Settee's clients or of its coordinator. */
 const minIdAgeMs = 600_000
@@ -31,8 +31,7 @@ export function describeIdShortage(count: number, limit: number, setting: string
 
 /** Writes the hash of a name into three words. */
 export function hashName(name: string, hash: Int32Array): Int32Array {
-  for (let i = 0; i < 3; i++) hash[i] = hash32(name, 5 + i)
-  return hash
+  return hash96(name, 5, hash)
 }
 
 export type HashVisitor = (first: number, second: number) => void

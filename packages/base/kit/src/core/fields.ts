@@ -51,12 +51,16 @@ export const uint: Field<number> = {
       'a uint must be a safe integer and not negative',
     )
     let rest = value
-    for (; rest >= 128; rest = Math.floor(rest / 128)) writer.u8(rest | 128)
-    writer.u8(rest)
+    for (; rest >= 2 ** 31; rest = Math.floor(rest / 128)) writer.u8(rest | 128)
+    let low = rest | 0
+    for (; low >= 128; low >>= 7) writer.u8(low | 128)
+    writer.u8(low)
   },
   read(reader) {
-    let value = 0
-    for (let weight = 1; weight < 2 ** 53; weight *= 128) {
+    const first = reader.u8()
+    if (first < 128) return first
+    let value = first & 127
+    for (let weight = 128; weight < 2 ** 53; weight *= 128) {
       const byte = reader.u8()
       value += (byte & 127) * weight
       if (byte < 128 && Number.isSafeInteger(value)) return value
@@ -144,20 +148,41 @@ export function list<Item>(item: Field<Item>, maxCount = Infinity): Field<readon
 export function struct<Value extends object>(fields: {
   readonly [Name in keyof Value]: Field<Value[Name]>
 }): Field<Readonly<Value>> {
-  const names = Object.keys(fields) as (keyof Value)[]
-  const types = names.map((name) => fields[name])
-  // Copying this template creates all properties in one step, which avoids one V8 shape transition
-  // per property.
-  const template = Object.fromEntries(names.map((name) => [name, undefined])) as Value
-  return {
-    write(writer, value) {
-      for (let i = 0; i < names.length; i++) types[i]!.write(writer, value[names[i]!])
-    },
-    read(reader) {
-      const value = { ...template }
-      for (let i = 0; i < names.length; i++) value[names[i]!] = types[i]!.read(reader)
-      return value
-    },
+  const entries = Object.entries<Field<unknown>>(fields)
+  let built: Field<Struct> | undefined
+  // A process uses few of the structs that it declares, so each is built at its first use.
+  const build = (): Field<Struct> => (built ??= Object.assign(field, buildStruct(entries)))
+  const field: Field<Struct> = {
+    write: (writer, value) => build().write(writer, value),
+    read: (reader) => build().read(reader),
+  }
+  return field as Field<Readonly<Value>>
+}
+
+type Struct = Readonly<Record<string, unknown>>
+
+/**
+ * Generates the code, so that each field has its own call site, which V8 can inline. The source has
+ * only the declared names. Where generating code is forbidden, loops do the same work.
+ */
+function buildStruct(entries: readonly (readonly [string, Field<unknown>])[]): Field<Struct> {
+  const keys = entries.map(([name]) => JSON.stringify(name))
+  const writes = keys.map((key, i) => `f${i}.write(writer, value[${key}])`)
+  const reads = keys.map(
+    (key, i) => `${key === '"__proto__"' ? `[${key}]` : key}: f${i}.read(reader)`,
+  )
+  const source = `return { write(writer, value) { ${writes.join()} }, read: (reader) => ({ ${reads.join()} }) }`
+  try {
+    // oxlint-disable-next-line typescript/no-implied-eval
+    const create = new Function(...keys.map((_, i) => `f${i}`), source)
+    return create(...entries.map(([, type]) => type)) as Field<Struct>
+  } catch (error) {
+    if (!(error instanceof EvalError)) throw error
+    return {
+      write: (writer, value) => entries.forEach(([name, type]) => type.write(writer, value[name])),
+      read: (reader) =>
+        Object.fromEntries(entries.map(([name, type]) => [name, type.read(reader)])),
+    }
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { fnv1a, hash32, hash53 } from './hash.ts'
+import { fnv1a, hash32, hash53, hash96 } from './hash.ts'
 
 /** Text, hash32 with the seed 3, hash53. */
 const goldenHashes = [
@@ -16,6 +16,14 @@ it('hashes match the values that are stored in files', () => {
     goldenHashes.map(([text]) => [text, hash32(text, 3), hash53(text)]),
     goldenHashes,
   )
+})
+
+it('hash96 is hash32 with three seeds', () => {
+  for (const [text] of goldenHashes)
+    assert.deepEqual(
+      [...hash96(text, 5, new Int32Array(3))],
+      [5, 6, 7].map((seed) => hash32(text, seed)),
+    )
 })
 
 it('ids that count up do not collide', () => {

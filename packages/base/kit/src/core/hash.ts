@@ -2,12 +2,39 @@
 
 /** A signed 32-bit hash with the mixing of MurmurHash3. Different seeds give independent hashes. */
 export function hash32(text: string, seed: number): number {
-  let hash = Math.imul(seed, 0x9e3779b1) ^ text.length
+  let hash = begin(text, seed)
+  for (let i = 0; i < text.length; i++) hash = mix(hash, text.charCodeAt(i))
+  return finish(hash)
+}
+
+/** Writes {@link hash32} with `seed` and the two following seeds, and reads the text only once. */
+export function hash96(text: string, seed: number, words: Int32Array): Int32Array {
+  let first = begin(text, seed)
+  let second = begin(text, seed + 1)
+  let third = begin(text, seed + 2)
   for (let i = 0; i < text.length; i++) {
-    hash = Math.imul(hash ^ text.charCodeAt(i), 0xcc9e2d51)
-    hash ^= hash >>> 15
+    const code = text.charCodeAt(i)
+    first = mix(first, code)
+    second = mix(second, code)
+    third = mix(third, code)
   }
-  hash = Math.imul(hash, 0x85ebca6b)
+  words[0] = finish(first)
+  words[1] = finish(second)
+  words[2] = finish(third)
+  return words
+}
+
+function begin(text: string, seed: number): number {
+  return Math.imul(seed, 0x9e3779b1) ^ text.length
+}
+
+function mix(hash: number, code: number): number {
+  const product = Math.imul(hash ^ code, 0xcc9e2d51)
+  return product ^ (product >>> 15)
+}
+
+function finish(mixed: number): number {
+  let hash = Math.imul(mixed, 0x85ebca6b)
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
   return hash ^ (hash >>> 16)
 }

@@ -70,6 +70,7 @@ export class InternalRecentIds implements RecentIds {
   /** Finds only the most recent names, as in every release, so a replay gives the same result. */
   get(name: string): number | undefined {
     const hash = this.#hashOf(name)
+    const rows = this.#rows
     const overwrittenCount = Math.max(this.#count - this.#capacity, 0)
     for (
       let sequence = this.#bucketHeads[this.#bucketOf(hash[0]!)]!;
@@ -77,9 +78,11 @@ export class InternalRecentIds implements RecentIds {
     ) {
       const row = (sequence - 1) % this.#capacity
       const at = row * rowBytes
-      if (hash.every((word, i) => this.#rows.getInt32(at + 4 * i) === word)) {
-        return this.#rows.getFloat64(at + 12)
-      }
+      const isSame =
+        rows.getInt32(at) === hash[0] &&
+        rows.getInt32(at + 4) === hash[1] &&
+        rows.getInt32(at + 8) === hash[2]
+      if (isSame) return rows.getFloat64(at + 12)
       sequence = this.#previousRows[row]!
     }
     return undefined

@@ -63,7 +63,7 @@ export function writeBaggage(entries: readonly Entry[]): Entry[] {
   const encoded = entries
     .filter(([name]) => token.test(name))
     .map(([name, value]): Entry => [name, encode(value)])
-  const members = limitEntries(encoded, maxW3cLength).map((entry) => entry.join('='))
+  const members = limitEntries(encoded, maxW3cLength).map((entry) => `${entry[0]}=${entry[1]}`)
   const sofaHeaders = asHeaders(entries.map(([name, value]) => [requestPrefix + name, value]))
   return [['baggage', members.join(',')], ...sofaHeaders]
 }
@@ -76,8 +76,9 @@ export function parseSpanBaggage(text: string): Entry[] {
 
 /** Formats entries for `Span.baggage`. */
 export function formatSpanBaggage(entries: readonly Entry[]): string {
-  if (entries.length === 0) return ''
-  return entries.map(([name, value]) => `${escape(name)}=${escape(value)}&`).join('')
+  let text = ''
+  for (const entry of entries) text += `${escape(entry[0])}=${escape(entry[1])}&`
+  return text
 }
 
 /** Reads SOFATracer's baggage in all its formats. Entries of `priorEntries` take precedence. */
@@ -100,7 +101,9 @@ export function readSpanBaggage(headers: TraceHeaders, priorEntries: readonly En
 
 /** Returns the entries that fit into one header without encoding, as SOFARPC sends them. */
 export function selectPrintableEntries(entries: readonly Entry[]): Entry[] {
-  const printableEntries = entries.filter((entry) => printable.test(entry.join('')))
+  const printableEntries = entries.filter(
+    (entry) => printable.test(entry[0]) && printable.test(entry[1]),
+  )
   return limitEntries(printableEntries, maxSofaLength, spanLength)
 }
 
@@ -135,6 +138,7 @@ export function writePluginBaggage(entries: readonly Entry[]): Entry[] {
 export function merge(...lists: readonly (readonly Entry[])[]): Entry[] {
   return lists.reduce<Entry[]>((priorEntries, list) => {
     if (list.length === 0) return priorEntries
+    if (priorEntries.length === 0) return list.slice()
     const names = new Set(priorEntries.map(([name]) => name.toLowerCase()))
     return priorEntries.concat(list.filter(([name]) => !names.has(name.toLowerCase())))
   }, [])
@@ -152,7 +156,7 @@ function asHeaders(entries: readonly Entry[]): Entry[] {
   return limitEntries(
     validEntries,
     maxSofaLength,
-    (entry) => entry.join('').length + headerOverhead,
+    (entry) => entry[0].length + entry[1].length + headerOverhead,
   )
 }
 
@@ -163,7 +167,7 @@ function asHeaders(entries: readonly Entry[]): Entry[] {
 function limitEntries(
   entries: readonly Entry[],
   maxLength: number,
-  lengthOf = (entry: Entry): number => entry.join('=').length + 1,
+  lengthOf = (entry: Entry): number => entry[0].length + entry[1].length + 2,
 ): Entry[] {
   let remainingLength = maxLength
   return entries.slice(0, maxEntries).filter((entry) => {
@@ -175,7 +179,7 @@ function limitEntries(
 }
 
 function spanLength(entry: Entry): number {
-  return formatSpanBaggage([entry]).length
+  return escape(entry[0]).length + escape(entry[1]).length + 2
 }
 
 function readPrefixedHeaders(headers: TraceHeaders, prefix: string): Entry[] {
@@ -185,18 +189,23 @@ function readPrefixedHeaders(headers: TraceHeaders, prefix: string): Entry[] {
 }
 
 function split(text: string, separator: string): Entry[] {
-  if (text === '') return []
-  return text.split(separator, maxEntries).flatMap((field): Entry[] => {
+  const entries: Entry[] = []
+  for (let start = 0, count = 0; start < text.length && count < maxEntries; count++) {
+    const end = text.indexOf(separator, start)
+    const field = end < 0 ? text.slice(start) : text.slice(start, end)
     const nameEnd = field.indexOf('=')
-    return nameEnd < 1 ? [] : [[field.slice(0, nameEnd), field.slice(nameEnd + 1)]]
-  })
+    if (nameEnd > 0) entries.push([field.slice(0, nameEnd), field.slice(nameEnd + 1)])
+    start += field.length + 1
+  }
+  return entries
 }
 
 function escape(text: string): string {
-  return text.replace(/[%&=]/g, encodeURIComponent)
+  return /[%&=]/.test(text) ? text.replace(/[%&=]/g, encodeURIComponent) : text
 }
 
 function unescape(text: string): string {
+  if (!text.includes('%')) return text
   return text.replace(/%(?:25|26|3D)/gi, decodeURIComponent)
 }
 
@@ -206,6 +215,7 @@ function encode(text: string): string {
 
 /** Invalid UTF-8 becomes U+FFFD, as W3C requires. */
 function decode(text: string): string {
+  if (!text.includes('%')) return text
   return text.replace(/(?:%[\da-f]{2})+/gi, (escapes) => {
     const bytes = Uint8Array.from(escapes.slice(1).split('%'), (hex) => Number.parseInt(hex, 16))
     return new TextDecoder().decode(bytes)

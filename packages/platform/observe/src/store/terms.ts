@@ -27,7 +27,7 @@ export const nameTerm = (name: string): number => fnv1a(name, seeds.name)
  */
 export const valueTerm = (value: string): number =>
   value.includes('=') ? fnv1a(value) : fnv1a(value, seeds.value)
-const attributeTerm = (name: string, value: string): number => fnv1a(value, fnv1a(`${name}=`))
+const attributeTerm = (name: string, value: string): number => fnv1a(value, fnv1a('=', fnv1a(name)))
 
 /** Powers of two from 64 ms to 18 hours. A trace has the term of each threshold that it reached. */
 const slowThresholds = { first: 6, last: 26 }
