@@ -189,10 +189,11 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const dueMs = state.steadyMs + run.firing.job.policy.timeoutMs
     leases.lease(run, { consumer: worker, dueMs, graceMs: silenceMs })
     // prettier-ignore
-    run.attempts = run.attempts.slice(1 - maxStoredAttempts).concat([
-      { token, worker, startedAt: state.at, endedAt: 0, ending: 'running', reason: '', traceId: '' },
-    ])
-    state.notify('onRun', run)
+    const attempt: ShardRun['attempts'][number] = { token, worker, startedAt: state.at, endedAt: 0, ending: 'running', reason: '', traceId: '' }
+    const earlier = run.attempts
+    run.attempts =
+      earlier.length === 0 ? [attempt] : earlier.slice(1 - maxStoredAttempts).concat([attempt])
+    state.notifyRun(run)
     return 1
   },
 
@@ -222,7 +223,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
       state.steadyMs,
       firing.job.policy.maxAttempts,
     )
-    state.notify('onRun', run)
+    state.notifyRun(run)
     endFiringIfDone(state, firing)
     return 1
   },
@@ -301,7 +302,7 @@ function enqueue(state: State, name: string, content: Content<'call'>): number {
   state.recentCalls.set(name, firing.id)
   addOpenFiring(state, firing)
   if (firing.memory !== undefined) state.notify('onDurableEnqueued', firing)
-  if (at > state.at) state.notify('onFiring', firing)
+  if (at > state.at) state.notifyFiring(firing)
   else fire(state, firing)
   return firing.id
 }
@@ -321,7 +322,7 @@ function recordUnfiredTime(
 ): void {
   const firing = Object.assign(makeFiring(++state.lastFiringId, job, 'time', at), outcome)
   addToEnded(state, firing)
-  state.notify('onFiring', firing)
+  state.notifyFiring(firing)
 }
 
 function firingsOf(state: State, { job, firing }: Content<'retry'>): Firing[] {

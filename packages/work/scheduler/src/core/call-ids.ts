@@ -9,10 +9,16 @@
 import { familyOf, parseJobName } from '../protocol/job-name.ts'
 import type { State, Stub } from './state.ts'
 
+/** Several layers ask for the name of one call. With the same string, it is hashed only once. */
+const lastCall = { job: '', key: '', name: '/' }
+
 /** Returns the global key of an enqueue id. @format */
 export function callName(job: string, key: string): string {
+  if (key === lastCall.key && job === lastCall.job) return lastCall.name
   const { isSibling, family } = parseJobName(job)
-  return `${isSibling ? job : family}/${key}`
+  lastCall.job = job
+  lastCall.key = key
+  return (lastCall.name = `${isSibling ? job : family}/${key}`)
 }
 
 /** The reverse of {@link callName}. No job name has a slash. */

@@ -158,12 +158,12 @@ export function stopRun(state: State, run: ShardRun, why: ShardRun['stop']): voi
     state.steadyMs,
     Infinity,
   )
-  state.notify('onRun', run)
+  state.notifyRun(run)
 }
 
 export function dropRun(state: State, run: ShardRun): void {
   state.leases.remove(run)
-  state.notify('onRun', run)
+  state.notifyRun(run)
 }
 
 /** Ends the firing or marks it dead, once all its runs are done or dead. */
@@ -183,7 +183,7 @@ export function endFiringIfDone(state: State, firing: Firing): void {
     closeFiring(state, firing, 'succeeded')
   } else if (stop === '') setPhase(firing, 'dead')
   else closeFiring(state, firing, stop as FiringPhase)
-  state.notify('onFiring', firing)
+  state.notifyFiring(firing)
   activateQueued(state, job)
   if (!startsDelay) return
   job.cursor = Math.max(job.cursor, state.at)
@@ -195,7 +195,7 @@ function suspend(state: State, firing: Firing): void {
   firing.runs = emptyList
   setPhase(firing, 'deferred')
   if (hasUnseenSignal(firing.memory!)) fire(state, firing)
-  else state.notify('onFiring', firing)
+  else state.notifyFiring(firing)
 }
 
 /** Updates the stored data of an open durable firing. */

@@ -167,6 +167,6 @@ function endAttempt(state: State, run: ShardRun): void {
   Object.assign(run.attempts.at(-1)!, { endedAt: state.at, ending: 'succeeded' })
   run.stop = ''
   state.leases.settle(run, { kind: 'ack', afterMs: 0, reason: '' }, state.steadyMs, Infinity)
-  state.notify('onRun', run)
+  state.notifyRun(run)
   endFiringIfDone(state, run.firing)
 }

@@ -83,7 +83,7 @@ function addLong(state: State, origin: Origin, fields: Partial<LongHistory>): Lo
   if (state.recentCalls.get(name) === undefined) state.recentCalls.set(name, id)
   addOpenFiring(state, firing)
   state.notify('onDurableEnqueued', firing)
-  if (at > state.at) state.notify('onFiring', firing)
+  if (at > state.at) state.notifyFiring(firing)
   else fire(state, firing, true)
   return firing
 }

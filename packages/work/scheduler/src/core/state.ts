@@ -317,6 +317,17 @@ export class State {
     former?.[event]?.(...args)
   }
 
+  /** Every job has this event and the next, and {@link notify} is slow to look up their names. */
+  notifyRun(run: ShardRun): void {
+    for (const listener of this.listeners) listener.onRun?.(run)
+    this.observer?.onRun(run)
+  }
+
+  notifyFiring(firing: Firing): void {
+    for (const listener of this.listeners) listener.onFiring?.(firing)
+    this.observer?.onFiring(firing)
+  }
+
   /** Returns the job, and creates it on first use. */
   jobOf(name: string): Job {
     return this.jobs.get(name) ?? this.addJob(++this.lastJobId, name)

@@ -28,18 +28,26 @@ const parsedNames = new Map<string, JobName>()
 const maxParsedNames = 4096
 /** A request is routed before its name is validated, and no valid name is longer. */
 const maxCachedLength = 300
+/** One enqueue asks for the same name about ten times. */
+let lastJob = ''
+let lastParsed = split(lastJob)
 
 export function parseJobName(job: string): JobName {
+  if (job === lastJob) return lastParsed
+  if (job.length > maxCachedLength) return split(job)
+  lastParsed = job.includes('@')
+    ? (parsedNames.get(job) ?? remember(parsedNames, maxParsedNames, job, split(job)))
+    : split(job)
+  lastJob = job
+  return lastParsed
+}
+
+function split(job: string): JobName {
   const at = job.indexOf('@')
   if (at < 0) {
     // prettier-ignore
     return { kind: 'job', name: job, version: '', resource: job, family: job, isDurable: false, isSibling: false }
   }
-  if (job.length > maxCachedLength) return splitAt(job, at)
-  return parsedNames.get(job) ?? remember(parsedNames, maxParsedNames, job, splitAt(job, at))
-}
-
-function splitAt(job: string, at: number): JobName {
   const kind = durableKinds.find((one) => job.startsWith(`${one}:`))
   return {
     kind: kind ?? 'job',

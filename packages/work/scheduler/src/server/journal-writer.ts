@@ -104,8 +104,8 @@ export class JournalWriter {
   submitWithRun(commands: readonly Command[], run: ShardRun): Promise<number> {
     return new Promise((resolve, reject) => {
       const batch = this.#lastBatch()
-      for (const [i, command] of commands.entries())
-        this.#push(batch, command, i === 0 ? { resolve, reject } : ignoredResult)
+      for (let i = 0; i < commands.length; i++)
+        this.#push(batch, commands[i]!, i === 0 ? { resolve, reject } : ignoredResult)
       batch.isUrgent = true
       this.#options.forecast!.addRun(batch, run)
     })
@@ -257,10 +257,13 @@ export class JournalWriter {
 /** Marks a command as a request, which is dropped if the journal refuses its record. */
 const ignoredResult: Waiter = { resolve() {}, reject() {} }
 
+const longKinds = new Set(
+  [longCommandFields, evictionCommandFields, partitionCommandFields].flatMap(Object.keys),
+)
+
 /** Returns 0 for a command that has no text of unlimited length. */
 function measureLong({ kind, content }: Command): number {
-  const isLong = kind in longCommandFields || kind in evictionCommandFields
-  return isLong || kind in partitionCommandFields ? measureBytes(content) : 0
+  return longKinds.has(kind) ? measureBytes(content) : 0
 }
 
 function reject({ commandWaiters, batchWaiters }: Batch, error: Error): void {

@@ -20,7 +20,7 @@ const markHeader = 'settee-header-key'
 
 /** Returns the trace to store with a new firing. */
 export function markFiring({ job, id, trace }: Call, nodes: NodeReleases): string {
-  if (!needsMark(job, job + id, nodes)) return trace
+  if (!needsMark(job, job, nodes) && !needsMark(job, id, nodes)) return trace
   return JSON.stringify({ ...readHeaders(trace), [markHeader]: '1' })
 }
 

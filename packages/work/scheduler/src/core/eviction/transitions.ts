@@ -58,7 +58,7 @@ export function wake(state: State, content: Content<'wake'>): number {
   stubs.remove(stub)
   addOpenFiring(state, firing).job.backlog!.evictedCount--
   if (isCancelled) cancelAll(state, [firing], 'cancelled')
-  else state.notify('onFiring', firing)
+  else state.notifyFiring(firing)
   for (const one of takeInbox(state, id)) {
     if (one.kind === 'signal') sendSignal(state, callName(stub.job.name, firing.key), one)
     else if (!isCancelled) addSignal(state, firing as LongFiring, one.text, one.at)
