@@ -35,7 +35,9 @@ export async function startSide(
   const application = await startApplication(stack, project, plan)
   const database =
     kind && stack.adopt(await startDatabase(kind, hasJournalInDatabase), (one) => one.stop())
-  const journalFlags = hasJournalInDatabase ? [`--journal=${database!.url}`] : []
+  const journalFlags = hasJournalInDatabase
+    ? [`--journal=${database!.url}`, '--cluster.port=0']
+    : []
   const ownServer = usesShop ? undefined : await startServer(stack, project, journalFlags)
   const argv = [`--url=${ownServer?.url}`, '--log.level=warn', '--observe.traces=false']
   // The application shuts down while its server and database still run.

@@ -47,7 +47,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['cluster'], {
   'conflict-never-ends': [selector, 'if (hosts.length > 1) this.#conflict = undefined', '', { breaks: 'the report of a second primary ends', knownSeeds: [26], morePatches: [
     [selector, 'ageMs < conflictMemoryMs', 'true']] }],
   'fence-ignores-leader': ['core/write-fence', 'lease.leader === fence.leader', 'true', { breaks: 'a row with a reference exists', knownSeeds: [215] }],
-  'read-ignores-leader': ['server/engine/table-database', 'return this.#checkLease(query, true)', "return this.#isRead ? Promise.resolve() : this.#checkLease(query, true)", { breaks: 'no row is falsely reported as missing', knownSeeds: [16], morePatches: [
+  'read-ignores-leader': ['server/engine/table-database', 'return this.#checkLeases(query, [this], true)', "return this.#isRead ? Promise.resolve() : this.#checkLeases(query, [this], true)", { breaks: 'no row is falsely reported as missing', knownSeeds: [16], morePatches: [
     ['server/engine/table-database', 'readonly #options: TableOptions', 'readonly #options: TableOptions\n#isRead = false'],
     ['server/engine/table-database', 'await this.#owner.load()', "this.#isRead = purpose === 'read'"]] }],
 })

@@ -74,10 +74,14 @@ export class RecordWriter {
 
   /** Begins a new block. This overwrites what `numbers` and `texts` have returned. */
   reset(): void {
-    this.texts.length = this.#successors.length = 1
+    // Assigning the length would free the arrays' storage, which a table needs again for each record.
+    while (this.texts.length > 1) {
+      this.texts.pop()
+      this.#successors.pop()
+    }
     this.#successors[0] = this.#lastShared = this.#at = this.#textLength = 0
     if (this.#indexes.size > 0) this.#indexes.clear()
-    this.#previous.fill(0)
+    for (let slot = 0; slot < deltaSlotCount; slot++) this.#previous[slot] = 0
   }
 
   number(value: number): void {
