@@ -16,6 +16,9 @@ test('the words choose workloads and the operations in flight', async () => {
 
 test('a refusal lists the choices', async () => {
   await assert.rejects(choose('rpc'), /no load for "rpc"; choose one of: at, mq, saga,/)
-  await assert.rejects(choose('tx', 'modes'), /no case "modes"; choose one of: empty, 64, 1/)
+  await assert.rejects(
+    choose('tx', 'modes'),
+    /no case "modes"; choose one of: empty, empty-postgres, 64, 1/,
+  )
   await assert.rejects(choose('scheduler', 'bulk', '64'), /in flight: 1$/)
 })
