@@ -18,6 +18,8 @@ export interface PgResult {
   // oxlint-disable-next-line typescript/no-explicit-any
   rows: any[]
   fields: PgField[]
+  /** True if the fields are from an earlier run. Only their `tableID` can be out of date. */
+  hasCachedFields?: boolean
 }
 
 /** Parses the text of a value into the JavaScript value that the application receives. */
@@ -48,7 +50,6 @@ export interface PreparedStatements {
   setting: boolean | 'auto'
   readonly isEnabled: boolean
   setBackendPid(pid: number): void
-  invalidate(): void
 }
 
 /** Runs statements on one connection. */

@@ -44,6 +44,7 @@ import {
   type SinglePlan,
   type WritePlan,
 } from './plan.ts'
+import { lookupColumnsOf } from './preparable.ts'
 import { imageColumns, joinReturning, splitReturning } from './returning.ts'
 import { planLock } from './row-locks.ts'
 import { expectAllowed, refuseNested } from './statement-kinds.ts'
@@ -100,7 +101,7 @@ function planStatement(analysis: Analysis, sql: SqlText, statement: StatementNod
     case 'DeleteStmt':
     case 'MergeStmt':
       if (hasWritingWith(node)) return planWith(analysis, sql, statement)
-      return planWrite(analysis, sql, statement)
+      return { ...planWrite(analysis, sql, statement), lookupColumns: lookupColumnsOf(statement) }
     case 'SelectStmt':
       if (hasWritingWith(node)) return planWith(analysis, sql, statement)
       refuseNested(node)

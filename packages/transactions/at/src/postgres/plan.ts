@@ -64,8 +64,13 @@ interface HasFallback {
   readonly withoutOld?: () => ChangePlan
 }
 
+interface Preparable {
+  /** The columns by which it finds its row; undefined if it is never prepared (preparable.ts). */
+  readonly lookupColumns?: readonly string[] | undefined
+}
+
 /** A statement that changes one table, spliced so that it returns the image too. */
-export interface WritePlan extends Target, HasFallback {
+export interface WritePlan extends Target, HasFallback, Preparable {
   readonly kind: 'WRITE'
   readonly calls: readonly FunctionCall[]
   readonly text: string
@@ -118,7 +123,7 @@ export interface WithPlan extends HasFallback {
   buildText(columns: readonly (readonly string[])[]): string
 }
 
-export interface LockPlan {
+export interface LockPlan extends Preparable {
   readonly kind: 'LOCK'
   readonly relations: readonly Relation[]
   readonly calls: readonly FunctionCall[]

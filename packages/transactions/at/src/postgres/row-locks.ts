@@ -18,6 +18,7 @@ import {
 } from '@settee/sql/internal/postgres'
 import { firstLocation } from './pinned-update.ts'
 import { aliasOf, relationOf, type LockPlan, type PassPlan } from './plan.ts'
+import { lookupColumnsOf } from './preparable.ts'
 import { nullIfLossySql, markerColumnSql, versionOf } from './returning.ts'
 import { expectAllowed } from './statement-kinds.ts'
 import { callsOf } from './function-calls.ts'
@@ -52,7 +53,8 @@ export function planLock(
   const isNoWait = (node.lockingClause ?? []).some(
     (item) => 'LockingClause' in item && item.LockingClause.waitPolicy === 'LockWaitError',
   )
-  return { kind: 'LOCK', relations: tables.map(relationOf), calls, text, isNoWait }
+  const lookupColumns = lookupColumnsOf({ kind: 'SelectStmt', node })
+  return { kind: 'LOCK', relations: tables.map(relationOf), calls, text, isNoWait, lookupColumns }
 }
 
 /**

@@ -35,6 +35,10 @@ const afterSql = countsSql(`, c.oid::regclass::text AS name,
     COALESCE(pg_catalog.pg_partition_root(c.oid)::oid, c.oid)::int8 AS "rootOid",
     ${fingerprintSql('c.oid')} AS fingerprint`)
 
+function readCounts(client: Connection, text: string): Promise<WriteCount[] | undefined> {
+  return queryJson({ query: (query) => client.query({ ...query, prepare: true }) }, text)
+}
+
 /**
  * Starts counting, inside a transaction.
  * @returns a function that lists the writes since then; undefined if `track_counts` is off.
@@ -42,11 +46,11 @@ const afterSql = countsSql(`, c.oid::regclass::text AS name,
 export async function countWrites(
   client: Connection,
 ): Promise<(() => Promise<readonly WriteCount[]>) | undefined> {
-  const earlierCounts = await queryJson<WriteCount[]>(client, beforeSql)
+  const earlierCounts = await readCounts(client, beforeSql)
   if (earlierCounts === undefined) return undefined
   const byOid = new Map(earlierCounts.map((count) => [count.oid, count]))
   return async () =>
-    (await queryJson<WriteCount[]>(client, afterSql))!.flatMap((count) => {
+    (await readCounts(client, afterSql))!.flatMap((count) => {
       const earlier = byOid.get(count.oid)
       const inserted = count.inserted - (earlier?.inserted ?? 0)
       const updated = count.updated - (earlier?.updated ?? 0)

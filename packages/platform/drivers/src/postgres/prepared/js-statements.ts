@@ -117,9 +117,9 @@ export class JsStatements {
     }
   }
 
-  #execute(query: PgQuery, prepared: PreparedStatement<Parsed>): Promise<PgResult> {
+  async #execute(query: PgQuery, prepared: PreparedStatement<Parsed>): Promise<PgResult> {
     const { parsed, text } = prepared
-    return this.#send({ ...query, text }, (jsQuery) => {
+    const result = await this.#send({ ...query, text }, (jsQuery) => {
       Object.assign(jsQuery.options, { prepare: true, simple: false })
       if (parsed !== undefined) return reuse(jsQuery, parsed)
       const plainColumns = exemptFromTransforms(this.#root.options, jsQuery)
@@ -133,6 +133,8 @@ export class JsStatements {
       })
       return plainColumns
     })
+    result.hasCachedFields = parsed !== undefined
+    return result
   }
 }
 

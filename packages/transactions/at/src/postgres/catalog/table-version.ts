@@ -2,9 +2,7 @@
  * Strings that change when a table changes, so that stale cached metadata is detected.
  *
  * Every image carries the version, which covers triggers, rules and row-level security. A new
- * foreign key appears as an internal trigger. The server plans it with every statement. A prepared
- * statement would avoid that, but it would abort the application's transaction after a column is
- * added, and it would fail behind some poolers.
+ * foreign key appears as an internal trigger.
  *
  * The fingerprint also covers columns and indexes. It costs too much for a plain statement.
  */
@@ -41,21 +39,29 @@ export function versionSql(oid: string): string {
   return concatSql(oid, partsSql)
 }
 
-/** The version, followed by the role that the session has set. */
+const isFirstInPathSql =
+  'v.relnamespace::pg_catalog.regnamespace::pg_catalog.text = pg_catalog.quote_ident(' +
+  "(pg_catalog.array_remove(pg_catalog.current_schemas(true), 'pg_catalog'))[1])"
+
+/** The text of a {@link Marker}. */
 export function markerSql(oid: string): string {
-  return concatSql(oid, `${partsSql}, ':', pg_catalog.current_setting('role')`)
+  const parts = [partsSql, 'v.oid', isFirstInPathSql, "pg_catalog.current_setting('role')"]
+  return concatSql(oid, parts.join(", ':', "))
 }
 
 export interface Marker {
   readonly version: string
+  readonly oid: number
+  /** Whether the session searches the table's schema before all others but pg_catalog. */
+  readonly isFirstInPath: boolean
   /** Undefined unless the session has used SET ROLE. */
   readonly role: string | undefined
 }
 
 export function parseMarker(text: string): Marker {
-  const colon = text.indexOf(':')
-  const role = text.slice(colon + 1)
-  return { version: text.slice(0, colon), role: role === 'none' ? undefined : role }
+  const [version = '', oid, isFirst, ...rest] = text.split(':')
+  const role = rest.join(':')
+  return { version, oid: Number(oid), isFirstInPath: isFirst === 't', role: role === 'none' ? undefined : role }
 }
 
 export function fingerprintSql(oid: string): string {

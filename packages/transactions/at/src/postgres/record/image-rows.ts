@@ -34,6 +34,7 @@ export async function runRaw(client: PgSession, query: PgQuery, text: string): P
     values: query.values === undefined || query.values.length === 0 ? undefined : query.values,
     rowMode: 'array',
     types: rawText,
+    prepare: query.prepare,
   })
   if (result.fields.some((field) => field.format === 'binary')) {
     throw refuse('a change', 'the connection requests binary results', 'set binary: false')
@@ -55,9 +56,11 @@ export async function runWithImages(
     .filter((i) => i >= 0)
   const images = markerIndexes.map((markerIndex, i) => {
     const end = markerIndexes[i + 1] ?? fields.length
+    const marker = readMarker(rows[0]?.[markerIndex])
+    const ownFields = fields.slice(markerIndex + 1, end)
     return {
-      marker: readMarker(rows[0]?.[markerIndex]),
-      fields: fields.slice(markerIndex + 1, end),
+      marker,
+      fields: result.hasCachedFields && marker ? ownFields.map((field) => ({ ...field, tableID: marker.oid })) : ownFields,
       rows: rows.map((row) => row.slice(markerIndex + 1, end)),
     }
   })

@@ -3,13 +3,14 @@
  * are extra columns of the statement's own result (../returning.ts). They are removed before the
  * caller gets the result.
  */
-import type { PgField } from '@settee/drivers/internal/postgres'
+import type { PgField, PgResult } from '@settee/drivers/internal/postgres'
 import type { LockableRecords } from '../../lock-keys.ts'
 import { keyIndexes, type Table } from '../catalog/table.ts'
 import { withVersionForm } from '../catalog/table-version.ts'
 import type { RawRow } from '../internal-query.ts'
 import { pick } from '../matching-rows.ts'
 import type { BeforeImagePlan, ChangePlan, LockPlan, Target, WritePlan } from '../plan.ts'
+import { mayPrepare, noteSearchPath } from '../preparable.ts'
 import { withoutXmax } from '../returning.ts'
 import { recordsOf, runRaw, runWithImages, type Image } from './image-rows.ts'
 import type { Recording } from './recording.ts'
@@ -29,7 +30,7 @@ export function runForImages(
     case 'WITH':
       return runWith(recording, plan, tables)
     case 'LOCK':
-      return runLock(recording, plan)
+      return runLock(recording, plan, tables[0]!)
     case 'OPAQUE':
       return runUnchanged(recording)
   }
@@ -41,8 +42,11 @@ export async function runUnchanged({ client, query, send }: Recording): Promise<
   return { result: { command: 'COPY', rowCount: null, rows: [], fields: [] }, touched: [] }
 }
 
-async function runLock(recording: Recording, plan: LockPlan): Promise<Run> {
-  const { result, images } = await runWithImages(recording.client, recording.query, plan.text)
+async function runLock(recording: Recording, plan: LockPlan, cachedTable: Table): Promise<Run> {
+  const query = { ...recording.query, prepare: mayPrepare(plan, cachedTable) }
+  const { result, images } = await runWithImages(recording.client, query, plan.text)
+  if (lacksTable(result)) return { result, touched: [] }
+  noteSearchPath(plan, images[0]?.marker)
   checkRowCount(recording.environment, result.rowCount ?? 0, 'SELECT … FOR UPDATE')
   const locked: LockableRecords[] = []
   for (const image of images) {
@@ -53,6 +57,11 @@ async function runLock(recording: Recording, plan: LockPlan): Promise<Run> {
     if (rows.length > 0) locked.push(recordsOf(root, rows))
   }
   return { result, touched: [], locked }
+}
+
+/** Without a row, cached fields may name a table that has since been replaced. */
+function lacksTable({ hasCachedFields, rowCount }: PgResult): boolean {
+  return hasCachedFields === true && rowCount === 0
 }
 
 const texts = new WeakMap<WritePlan, { readonly table: Table; readonly text: string }>()
@@ -68,17 +77,19 @@ function textOf(plan: WritePlan, table: Table): string {
 
 async function runWrite(recording: Recording, plan: WritePlan, cachedTable: Table): Promise<Run> {
   const { environment, client, query } = recording
-  const beforeImage = plan.pin === undefined ? undefined : await readBefore(recording, plan.pin)
+  const prepare = mayPrepare(plan, cachedTable)
+  const beforeImage = plan.pin === undefined ? undefined : await readBefore(recording, plan.pin, prepare)
   const ctids = beforeImage?.rows.map((row) => row.at(-1))
   const values = ctids === undefined ? query.values : [...(query.values ?? []), ctids]
   const text = textOf(plan, cachedTable)
-  const { result, images } = await runWithImages(client, { ...query, values }, text)
+  const { result, images } = await runWithImages(client, { ...query, values, prepare }, text)
   const image = images[0]!
+  noteSearchPath(plan, image.marker)
   checkRowCount(environment, image.rows.length, plan.verb)
   const half = image.fields.length / 2
   const fields = plan.image === 'both' ? image.fields.slice(0, half) : image.fields
   const tableFields = plan.image === 'touched' ? image.fields.slice(1) : fields
-  const namedTable = await tableOf(recording, tableFields, image.marker?.version)
+  const namedTable = lacksTable(result) ? cachedTable : await tableOf(recording, tableFields, image.marker?.version)
   const table = namedTable.root ?? namedTable
   let rows = image.rows.map((row) => touchedRow(plan, namedTable, row))
   if (beforeImage !== undefined) {
@@ -110,11 +121,12 @@ function touchedRow({ image }: Target, table: Table, row: RawRow): TouchedRow {
 async function readBefore(
   { environment, client, query }: Recording,
   pin: BeforeImagePlan,
+  prepare: boolean,
 ): Promise<Image> {
   const values = query.values ?? []
   const { images } = await runWithImages(
     client,
-    { text: '', values: pin.imageParameters.map((number) => values[number - 1]) },
+    { text: '', values: pin.imageParameters.map((number) => values[number - 1]), prepare },
     `${pin.imageText}\nLIMIT ${environment.limits.maxRows + 1} ${pin.lock}`,
   )
   checkRowCount(environment, images[0]!.rows.length, 'UPDATE')
