@@ -14,6 +14,7 @@ const suites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'at/src/postgres/drivers': { 'that the driver has renamed': 'the new names of pg' },
   'at/src/postgres/like-the-driver': {},
   'at/src/postgres/postgres-js/at-sql': {},
+  'at/test/prepared-statements/postgres': {},
   'at/test/regressions/postgres-spare-connection': {},
   'at/test/regressions/postgres-js-lost-connection': {},
   'at/src/mysql/drivers': {

@@ -86,3 +86,16 @@ test('after an idle period a deletion starts immediately, and closing leaves no 
   await deletion.close()
   assert.equal(clock.pendingCount, 0)
 })
+
+test('a light load gets larger batches', async () => {
+  const clock = createManualClock()
+  const sizes: number[] = []
+  const deletion = createUndoDeletion(clock, async ({ length }) => void sizes.push(length))
+  for (let i = 0; i < 23; i++) {
+    void deletion.add(branch(i))
+    await settle()
+    clock.advance(10)
+  }
+  await deletion.close()
+  assert.deepEqual(sizes, [1, 2, 10, 10])
+})

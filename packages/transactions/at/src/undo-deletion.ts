@@ -15,8 +15,13 @@ import type { BranchKey } from './undo/undo-log.ts'
  */
 export const maxDeletionBatch = 1000
 
-/** The pause after a batch, in ms. Under load, it lets one deletion serve dozens of branches. */
-const pauseMs = 20
+/**
+ * The pause after a batch, in ms. It lets one deletion serve dozens of branches, so it is longer
+ * under a light load. A single branch may come from a coordinator that commits one at a time.
+ */
+function pauseMsAfter(branchCount: number): number {
+  return branchCount > 1 && branchCount < 32 ? 100 : 20
+}
 
 export interface UndoDeletion {
   /** Resolves when the row is deleted. */
@@ -51,7 +56,7 @@ export function createUndoDeletion(
     }
   }
 
-  function pause(): Promise<void> {
+  function pause(pauseMs: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = clock.after(pauseMs, resolve)
       endPause = () => {
@@ -67,9 +72,10 @@ export function createUndoDeletion(
     // batch.
     await Promise.resolve()
     while (queue.length > 0) {
+      const pauseMs = pauseMsAfter(queue.length)
       await removeBatch()
       // Skip the pause if a full batch is already waiting.
-      if (queue.length < maxDeletionBatch) await pause()
+      if (queue.length < maxDeletionBatch) await pause(pauseMs)
     }
     drainLoop = undefined
   }

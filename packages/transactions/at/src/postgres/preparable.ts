@@ -66,6 +66,8 @@ export function mayPrepare(plan: WritePlan | LockPlan, table: Table): boolean {
       kind === 'unique' &&
       predicate === undefined &&
       parts.length > 0 &&
-      parts.every(({ source }) => typeof source === 'number' && lookupColumns.includes(columns[source]!.name)),
+      parts.every(
+        ({ source }) => typeof source === 'number' && lookupColumns.includes(columns[source]!.name),
+      ),
   )
 }

@@ -1,8 +1,11 @@
 /** AT mode behind PgBouncer in transaction mode, which gives each transaction another session. */
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { after, before, test } from 'node:test'
 import { startPooler } from '@settee/test-support/pooler'
 import { shareTestPostgres, type TestPostgres } from '@settee/test-support/postgres'
+import { barrier, postgresBarrierDdl } from '@settee/tx'
+import pg from 'pg'
 import { createFixture } from '../support/postgres/fixture.ts'
 import { drivers, openService, urlOf } from './postgres-service.ts'
 
@@ -12,39 +15,80 @@ before(async () => {
 })
 after(() => server.stop())
 
-const schema = 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0), (3, 0)'
+const schema =
+  'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0), (3, 0)'
 const update = 'UPDATE t SET v = v + $1 WHERE id = $2'
 
+const version = execFileSync('/usr/sbin/pgbouncer', ['-V'], { encoding: 'utf8' })
+const canKeepStatements = !/^PgBouncer 1\.(?:1\d|20)\./.test(version)
+
 /** [the option, PgBouncer's max_prepared_statements] */
-const cases = [['auto', 0], [true, 100], [true, 0]] as const
+const cases = [
+  ['auto', 0],
+  [true, 100],
+  [true, 0],
+] as const
 
 for (const driver of drivers) {
   for (const [preparedStatements, max] of cases) {
-    test(`${driver}: preparedStatements ${preparedStatements} with a pooler that keeps ${max} statements`, async (t) => {
-      const { address, plain } = await createFixture(server, schema)
-      const settings = `pool_mode = transaction\ndefault_pool_size = 2\nserver_round_robin = 1\nmax_prepared_statements = ${max}`
-      const url = await startPooler(t, urlOf(address), settings)
-      const service = openService(t, driver, url, { max: 3, preparedStatements })
-      const add = (amount: number) => Promise.all([1, 2, 3].map(async (id) => {
-        const { xid } = await service.coordinator.run(async () => {
-          for (let i = 0; i < 3; i++) {
-            await service.query(update, [amount, id])
-            await service.transaction(async (query) => {
-              await query('SELECT 1')
-              await query(update, [amount, id])
-            })
-          }
-        })
-        await service.coordinator.commit(xid)
-      }))
-      await add(1)
-      const names = await service.transaction((query) => query('SELECT name FROM pg_prepared_statements'))
-      if (preparedStatements === 'auto') assert.deepEqual(names, [])
-      if (max > 0) assert.notDeepEqual(names, [])
-      await plain.query('ALTER TABLE t ALTER v TYPE bigint')
-      await add(1e10)
-      await service.undo(() => service.query(update, [1, 1]))
-      assert.deepEqual((await plain.query('SELECT DISTINCT v FROM t')).rows, [{ v: '60000000006' }])
-    })
+    const skip = max > 0 && !canKeepStatements && 'needs PgBouncer 1.21'
+    test(
+      `${driver}: preparedStatements ${preparedStatements} with a pooler that keeps ${max} statements`,
+      { skip },
+      async (t) => {
+        const { address, plain } = await createFixture(server, schema)
+        const limit = canKeepStatements ? `max_prepared_statements = ${max}` : ''
+        const settings = `pool_mode = transaction\ndefault_pool_size = 2\nserver_round_robin = 1\n${limit}`
+        const url = await startPooler(t, urlOf(address), settings)
+        const service = openService(t, driver, url, { max: 3, preparedStatements })
+        const add = (amount: number) =>
+          Promise.all(
+            [1, 2, 3].map(async (id) => {
+              const { xid } = await service.coordinator.run(async () => {
+                for (let i = 0; i < 3; i++) {
+                  await service.query(update, [amount, id])
+                  await service.transaction(async (query) => {
+                    await query('SELECT 1')
+                    await query(update, [amount, id])
+                  })
+                }
+              })
+              await service.coordinator.commit(xid)
+            }),
+          )
+        await add(1)
+        const names = await service.transaction((query) =>
+          query('SELECT name FROM pg_prepared_statements'),
+        )
+        if (preparedStatements === 'auto') assert.deepEqual(names, [])
+        if (max > 0) assert.notDeepEqual(names, [])
+        await plain.query('ALTER TABLE t ALTER v TYPE bigint')
+        await add(1e10)
+        await service.undo(() => service.query(update, [1, 1]))
+        assert.deepEqual((await plain.query('SELECT DISTINCT v FROM t')).rows, [
+          { v: '60000000006' },
+        ])
+      },
+    )
   }
+}
+
+for (const isPooled of [false, true]) {
+  test(`a barrier ${isPooled ? 'prepares nothing behind a pooler' : 'prepares its claim'}, and runs each key once`, async (t) => {
+    const { address, plain } = await createFixture(server, postgresBarrierDdl() + schema)
+    const direct = urlOf(address)
+    const url = isPooled ? await startPooler(t, direct, 'pool_mode = transaction') : direct
+    const pool = new pg.Pool({ connectionString: url, max: 1 })
+    t.after(() => pool.end())
+    const once = barrier(pool)
+    const add = (i: number) => once(`key ${i}`, { sql: update, values: [1, 1] })
+    for (let i = 0; i < 40; i++) {
+      assert.deepEqual([await add(i), await add(i)], [true, false])
+      if (i % 20 !== 15) continue
+      const { rowCount } = await pool.query('SELECT FROM pg_prepared_statements')
+      assert.equal(rowCount, isPooled ? 0 : 1)
+      await pool.query('DISCARD ALL')
+    }
+    assert.deepEqual((await plain.query('SELECT v FROM t WHERE id = 1')).rows, [{ v: 40 }])
+  })
 }

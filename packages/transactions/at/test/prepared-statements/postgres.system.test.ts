@@ -10,13 +10,20 @@ let server: TestPostgres
 let fixture: Fixture
 before(async () => {
   server = await shareTestPostgres()
-  fixture = await createFixture(server, "CREATE TYPE mood AS ENUM ('1', 'glad'); CREATE TABLE note (id serial PRIMARY KEY)")
+  fixture = await createFixture(
+    server,
+    "CREATE TYPE mood AS ENUM ('1', 'glad'); CREATE TABLE note (id serial PRIMARY KEY)",
+  )
 })
 after(() => server.stop())
 
 const admin = (text: string) => fixture.plain.query(text)
-const create = (type = 'int', name = 't') => `CREATE TABLE ${name} (id int PRIMARY KEY, v ${type}, w_x int); INSERT INTO ${name} VALUES (1), (2), (3), (4);`
-const reset = (type?: string) => admin(`DROP SCHEMA IF EXISTS other CASCADE; DROP TABLE IF EXISTS t, u; DROP FUNCTION IF EXISTS touch; ${create(type)}`)
+const create = (type = 'int', name = 't') =>
+  `CREATE TABLE ${name} (id int PRIMARY KEY, v ${type}, w_x int); INSERT INTO ${name} VALUES (1), (2), (3), (4);`
+const reset = (type?: string) =>
+  admin(
+    `DROP SCHEMA IF EXISTS other CASCADE; DROP TABLE IF EXISTS t, u; DROP FUNCTION IF EXISTS touch; ${create(type)}`,
+  )
 const retype = (type: string) => `ALTER TABLE t ALTER v TYPE ${type} USING NULL`
 const update = 'UPDATE t SET v = $1 WHERE id = $2 RETURNING *'
 const addNote = 'INSERT INTO note DEFAULT VALUES'
@@ -77,7 +84,9 @@ for (const driver of drivers) {
     const remove = 'DELETE FROM t WHERE id = $1'
     await repeat(service)
     await repeat(service, remove, [1])
-    await admin('CREATE TABLE u (id int PRIMARY KEY REFERENCES t ON DELETE CASCADE); INSERT INTO u VALUES (1)')
+    await admin(
+      'CREATE TABLE u (id int PRIMARY KEY REFERENCES t ON DELETE CASCADE); INSERT INTO u VALUES (1)',
+    )
     await repeat(service, remove, [1])
     assert.equal((await fixture.dump('u')).length, 1)
     await admin(triggerSql('touch', 'AFTER UPDATE ON t', `${addNote}; RETURN NEW;`))
@@ -86,18 +95,27 @@ for (const driver of drivers) {
   })
 
   test(`${driver}: the application may drop the statements, and fail with a value`, async (t) => {
-    const service = await open(t, { js: { transform: { column: { from: (name) => name.replace('_', '') } } } })
+    const service = await open(t, {
+      js: { transform: { column: { from: (name) => name.replace('_', '') } } },
+    })
     for (const drop of ['DISCARD ALL', 'DEALLOCATE ALL', "DO 'BEGIN DEALLOCATE ALL; END'", '']) {
       await repeat(service)
       const [name] = await service.listPrepared('INSERT INTO public.undo_log')
       await service.query(drop || `DEALLOCATE "${name}"`)
-      await service.undo(() => service.transaction(async (query) => {
-        await query('SELECT 1')
-        await query(update, [5, 1])
-      }))
+      await service.undo(() =>
+        service.transaction(async (query) => {
+          await query('SELECT 1')
+          await query(update, [5, 1])
+        }),
+      )
     }
     await repeat(service)
-    await service.undo(() => assert.rejects(service.transaction((query) => query(update, ['x', 1])), { code: '22P02' }))
+    await service.undo(() =>
+      assert.rejects(
+        service.transaction((query) => query(update, ['x', 1])),
+        { code: '22P02' },
+      ),
+    )
     await service.undo(() => assert.rejects(service.query(update, ['x', 1]), { code: '22P02' }))
     await repeat(service)
     assert.equal(await fixture.undoCount(), 0)
@@ -115,10 +133,15 @@ for (const driver of drivers) {
     }
     await admin(`CREATE SCHEMA other; ${create('int', 'other.t')}`)
     await repeat(service)
-    await service.undo(() => assert.rejects(service.transaction(async (query) => {
-      await query('SET LOCAL ROLE pg_read_all_data')
-      await query(update, [5, 1])
-    }), { code: '42501' }))
+    await service.undo(() =>
+      assert.rejects(
+        service.transaction(async (query) => {
+          await query('SET LOCAL ROLE pg_read_all_data')
+          await query(update, [5, 1])
+        }),
+        { code: '42501' },
+      ),
+    )
     await service.query('SET search_path = other, public')
     await expectWritten('other.t')
     await admin('DROP TABLE other.t')
@@ -136,7 +159,8 @@ for (const driver of drivers) {
       "UPDATE t SET v = 'now' WHERE id = $1",
       "UPDATE t SET v = '2027-01-01 10:00' WHERE id = $1",
       'UPDATE t SET w_x = (SELECT id FROM note WHERE id = $1) WHERE id = 1',
-    ]) await repeat(service, text, [1])
+    ])
+      await repeat(service, text, [1])
     await service.undo(async () => {
       for (let i = 0; i < 4; i++) await service.query(`UPDATE t SET w_x = ${i} WHERE id = 1`)
     })
@@ -150,23 +174,36 @@ for (const driver of drivers) {
   })
 
   test(`${driver}: preparation can be turned off`, async (t) => {
-    const service = await open(t, driver === 'pg' ? { preparedStatements: false } : { js: { prepare: false } })
+    const service = await open(
+      t,
+      driver === 'pg' ? { preparedStatements: false } : { js: { prepare: false } },
+    )
     await repeat(service)
     assert.deepEqual(await service.listPrepared(''), [])
   })
 
   test(`${driver}: migrations under load lose no write`, async (t) => {
     const { coordinator, transaction } = await open(t, { max: 4 })
-    const changes = ['ADD z int', 'ALTER v TYPE bigint', 'RENAME z TO y', 'ALTER v TYPE numeric', 'DROP y']
-    await Promise.all([1, 2, 3, 4].map((id) => coordinator.run(async () => {
-      for (let i = 0; i < 25; i++) {
-        if (id === 1 && i % 5 === 4) await admin(`ALTER TABLE t ${changes.shift()}`)
-        await transaction(async (query) => {
-          await query('SELECT 1')
-          await query('UPDATE t SET v = coalesce(v, 0) + $1 WHERE id = $2', [1, id])
-        })
-      }
-    })))
+    const changes = [
+      'ADD z int',
+      'ALTER v TYPE bigint',
+      'RENAME z TO y',
+      'ALTER v TYPE numeric',
+      'DROP y',
+    ]
+    await Promise.all(
+      [1, 2, 3, 4].map((id) =>
+        coordinator.run(async () => {
+          for (let i = 0; i < 25; i++) {
+            if (id === 1 && i % 5 === 4) await admin(`ALTER TABLE t ${changes.shift()}`)
+            await transaction(async (query) => {
+              await query('SELECT 1')
+              await query('UPDATE t SET v = coalesce(v, 0) + $1 WHERE id = $2', [1, id])
+            })
+          }
+        }),
+      ),
+    )
     assert.deepEqual((await admin('SELECT DISTINCT v FROM t')).rows, [{ v: '25' }])
     assert.equal((await admin('DELETE FROM undo_log')).rowCount, 100)
   })

@@ -40,8 +40,8 @@ export interface DriverDatabase<Connection> extends BarrierDatabase<Connection> 
    * nothing was done.
    */
   [shortcut]?(claim: string, work: (connection: Connection) => unknown): Promise<boolean>
-  /** The same in one round trip, with a `claim` that fails on a duplicate. */
-  [statementShortcut]?(claim: string, statement: SqlStatement): Promise<boolean>
+  /** The same in one round trip, with the values of a new record. */
+  [statementShortcut]?(claim: readonly string[], statement: SqlStatement): Promise<boolean>
 }
 
 /** SQLSTATE codes of PostgreSQL. */

@@ -3,6 +3,9 @@
  * everything before a Sync as one transaction, and skips the statement if the claim fails.
  *
  *     → Parse Bind Execute (the claim)  Parse Bind Describe Execute (the statement)  Sync
+ *
+ * A busy connection prepares the claim, unless it leads to a pooler. The statement is never
+ * prepared, because its parameters would keep their types after a migration.
  */
 import type { SqlStatement } from './rule.ts'
 import { hasCode } from './table.ts'
@@ -10,6 +13,7 @@ import { hasCode } from './table.ts'
 interface PgConnection {
   readonly stream: { cork?(): void; uncork(): void; destroy(): void }
   parse(message: { text: string; name: string }): void
+  close(message: { type: 'S'; name: string }): void
   bind(message: object): void
   execute(message: object): void
   prependOnceListener(event: 'readyForQuery', listener: (message: { status: string }) => void): void
@@ -37,6 +41,7 @@ interface PgQuery {
 /** The members of a JavaScript Client of pg 8. Other clients, such as a sharded one, lack them. */
 interface PgClient {
   readonly connection?: Partial<PgConnection>
+  readonly processID?: number | null
   readonly pipeline?: boolean
   readonly constructor: { readonly Query?: new (config: object) => PgQuery }
   query(query: PgQuery | string): unknown
@@ -47,15 +52,37 @@ const pipelinedVerbs = /^\s*(?:INSERT|UPDATE|DELETE|MERGE|WITH|SELECT)\b/i
 /** SQLSTATE codes of a claim that has failed on a usable connection. */
 const uniqueViolation = '23505'
 const undefinedTable = '42P01'
+const undefinedStatement = '26000'
 const intercepted = new Error('AT mode must see this statement by itself')
 
+/** It fails if the key has any record. */
+const claimSql =
+  'INSERT INTO settee_barrier (id, name, attempt, created_at) VALUES ($1, $2, $3, now())'
+const claimsBeforePreparing = 16
+
+interface ClaimStatement {
+  useCount: number
+  /** Empty while the claim is not prepared. */
+  name: string
+  isParsed: boolean
+}
+
+const claimStatements = new WeakMap<PgClient, ClaimStatement>()
+
+/** A pooler announces a process id of its own. */
+async function isDirect(client: PgClient): Promise<boolean> {
+  const pid = Number(client.processID ?? 0)
+  const result = await client.query(`SELECT 1 WHERE pg_catalog.pg_backend_pid() = ${pid}`)
+  return (result as { readonly rowCount: number }).rowCount === 1
+}
+
 /**
- * @param claim fails if the work must not run.
+ * @param claim the values of the barrier's record.
  * @returns false if nothing has changed, and the caller must use a transaction instead.
  */
 export async function claimAndRun(
   anyClient: object,
-  claim: string,
+  claim: readonly string[],
   { sql, values = [] }: SqlStatement,
 ): Promise<boolean> {
   const client = anyClient as PgClient
@@ -65,7 +92,11 @@ export async function claimAndRun(
   const query = new Query({ text: sql, values, queryMode: 'extended' })
   if (!query.requiresPreparation()) return false
   query.refusalToIntercept = intercepted
-  const progress = sendClaimFirst(query, claim)
+  const statement = claimStatements.get(client) ?? { useCount: 0, name: '', isParsed: false }
+  claimStatements.set(client, statement)
+  if (++statement.useCount === claimsBeforePreparing && (await isDirect(client)))
+    statement.name = 'settee_barrier_claim'
+  const progress = sendClaimFirst(query, statement, claim)
   try {
     await new Promise<void>((resolve, reject) => {
       query.callback = (error) => (error ? reject(error as Error) : resolve())
@@ -73,7 +104,9 @@ export async function claimAndRun(
     })
   } catch (error) {
     if (error === intercepted) return false
-    if (progress.isClaimed || !hasCode(error, uniqueViolation, undefinedTable)) throw error
+    if (!progress.isClaimed && !hasCode(error, uniqueViolation)) claimStatements.delete(client)
+    if (progress.isClaimed || !hasCode(error, uniqueViolation, undefinedTable, undefinedStatement))
+      throw error
     // The driver reports the error before it knows whether a transaction is open.
     await client.query('ROLLBACK')
     return false
@@ -82,8 +115,13 @@ export async function claimAndRun(
   return true
 }
 
-function sendClaimFirst(query: PgQuery, claim: string): Progress {
+function sendClaimFirst(
+  query: PgQuery,
+  statement: ClaimStatement,
+  values: readonly string[],
+): Progress {
   const progress = { isClaimed: false, isInTransaction: false }
+  const { name, isParsed } = statement
   const submit = query.submit.bind(query)
   const handleError = query.handleError.bind(query)
   const handleCommandComplete = query.handleCommandComplete.bind(query)
@@ -95,6 +133,7 @@ function sendClaimFirst(query: PgQuery, claim: string): Progress {
   query.handleCommandComplete = (...args) => {
     if (progress.isClaimed) handleCommandComplete(...args)
     progress.isClaimed = true
+    statement.isParsed = name !== ''
   }
   query.submit = (connection) => {
     const { stream } = connection
@@ -104,8 +143,9 @@ function sendClaimFirst(query: PgQuery, claim: string): Progress {
     })
     stream.cork!()
     try {
-      connection.parse({ text: claim, name: '' })
-      connection.bind({})
+      if (!isParsed && name !== '') connection.close({ type: 'S', name })
+      if (!isParsed) connection.parse({ text: claimSql, name })
+      connection.bind({ statement: name, values })
       connection.execute({})
       const error = submit(connection)
       isComplete = !error && !hasFailed

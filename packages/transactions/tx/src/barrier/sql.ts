@@ -21,7 +21,7 @@ import {
   barrierDdl,
   barrierRow,
   buildClaimSql,
-  buildStrictClaimSql,
+  buildClaimValues,
   deleteOld,
   hasCode,
   isTableMissing,
@@ -54,7 +54,7 @@ export function sqlStore(
       // multi-statement shortcut is not used.
       const mayUseShortcut = fence === undefined && branchXid() === undefined
       if (mayUseShortcut && phase === 'do' && typeof given !== 'function') {
-        const claim = buildStrictClaimSql(database.dialect, barrierCall)
+        const claim = buildClaimValues(database.dialect, barrierCall)
         if ((await database[statementShortcut]?.(claim, given)) === true) return 'none'
       }
       if (

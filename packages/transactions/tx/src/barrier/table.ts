@@ -105,9 +105,9 @@ function buildWrites(dialect: Dialect, { key, name, phase }: BarrierCall) {
   const attempt = randomUUID()
   const nameForState = (state: State): string =>
     sanitizeName(`${prefixOf(state)} ${labelOf(key, name)}`)
-  const insert = (onConflict = onConflictIgnore): string =>
+  const insert = (): string =>
     'INSERT INTO settee_barrier (id, name, attempt, created_at) ' +
-    `VALUES ('${id}', '${nameForState(first)}', '${attempt}', ${ago(0)}) ${onConflict}`
+    `VALUES ('${id}', '${nameForState(first)}', '${attempt}', ${ago(0)}) ${onConflictIgnore}`
   const update = (): string =>
     `UPDATE settee_barrier SET name = '${nameForState(to)}', attempt = '${attempt}' ` +
     `WHERE id = '${id}' AND name = '${nameForState(from)}'`
@@ -123,9 +123,10 @@ export function buildClaimSql(dialect: Dialect, barrierCall: BarrierCall): strin
   return transitions[barrierCall.phase].from === 'none' ? insert() : update()
 }
 
-/** The record of a first `do`. It fails if the key has any record. */
-export function buildStrictClaimSql(dialect: Dialect, barrierCall: BarrierCall): string {
-  return buildWrites(dialect, barrierCall).insert('')
+/** The id, name and attempt in the record of a first `do`. */
+export function buildClaimValues(dialect: Dialect, barrierCall: BarrierCall): readonly string[] {
+  const { id, nameIn, attempt } = buildWrites(dialect, barrierCall)
+  return [id, nameIn(transitions.do.first), attempt]
 }
 
 export function barrierRow(sql: Statements, barrierCall: BarrierCall): Row {

@@ -61,7 +61,12 @@ export interface Marker {
 export function parseMarker(text: string): Marker {
   const [version = '', oid, isFirst, ...rest] = text.split(':')
   const role = rest.join(':')
-  return { version, oid: Number(oid), isFirstInPath: isFirst === 't', role: role === 'none' ? undefined : role }
+  return {
+    version,
+    oid: Number(oid),
+    isFirstInPath: isFirst === 't',
+    role: role === 'none' ? undefined : role,
+  }
 }
 
 export function fingerprintSql(oid: string): string {

@@ -9,7 +9,7 @@ import { aliasOf, type Constant, type KeyedForm } from '../plan.ts'
 import type { WriteNode } from '../write-target.ts'
 
 /** A statement runs twice after a miss, so its functions must have no effect. */
-const repeatableFunctions: ReadonlySet<string> = new Set(
+export const repeatableFunctions: ReadonlySet<string> = new Set(
   (
     'now clock_timestamp statement_timestamp transaction_timestamp timezone date_trunc ' +
     'make_interval to_timestamp abs round trunc floor ceil mod lower upper btrim concat length ' +
@@ -91,7 +91,7 @@ function splitList(sql: SqlText, start: number, end: number, depth: number): str
 }
 
 /** The terms `column = constant` and `column IN (constant)` that the condition requires. */
-function equalitiesOf(node: Node | undefined): (readonly [string, Constant])[] {
+export function equalitiesOf(node: Node | undefined): (readonly [string, Constant])[] {
   if (node === undefined) return []
   if ('BoolExpr' in node)
     return node.BoolExpr.boolop === 'AND_EXPR' ? node.BoolExpr.args!.flatMap(equalitiesOf) : []

@@ -71,8 +71,7 @@ export async function runLockFirst(
           values: [...values, xid, String(branchId), ...key],
           rowMode: 'array',
           types: rawText,
-          // A prepared statement evaluates a literal such as 'now' only once.
-          prepare: !/'|\$\D/.test(query.text),
+          prepare: plan.lookupColumns !== undefined,
         })
         return result.rowCount === 0 ? undefined : restoreResult(plan, result)
       } catch (error) {

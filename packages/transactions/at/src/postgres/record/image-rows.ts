@@ -60,7 +60,10 @@ export async function runWithImages(
     const ownFields = fields.slice(markerIndex + 1, end)
     return {
       marker,
-      fields: result.hasCachedFields && marker ? ownFields.map((field) => ({ ...field, tableID: marker.oid })) : ownFields,
+      fields:
+        result.hasCachedFields && marker
+          ? ownFields.map((field) => ({ ...field, tableID: marker.oid }))
+          : ownFields,
       rows: rows.map((row) => row.slice(markerIndex + 1, end)),
     }
   })

@@ -78,7 +78,8 @@ function textOf(plan: WritePlan, table: Table): string {
 async function runWrite(recording: Recording, plan: WritePlan, cachedTable: Table): Promise<Run> {
   const { environment, client, query } = recording
   const prepare = mayPrepare(plan, cachedTable)
-  const beforeImage = plan.pin === undefined ? undefined : await readBefore(recording, plan.pin, prepare)
+  const beforeImage =
+    plan.pin === undefined ? undefined : await readBefore(recording, plan.pin, prepare)
   const ctids = beforeImage?.rows.map((row) => row.at(-1))
   const values = ctids === undefined ? query.values : [...(query.values ?? []), ctids]
   const text = textOf(plan, cachedTable)
@@ -89,7 +90,9 @@ async function runWrite(recording: Recording, plan: WritePlan, cachedTable: Tabl
   const half = image.fields.length / 2
   const fields = plan.image === 'both' ? image.fields.slice(0, half) : image.fields
   const tableFields = plan.image === 'touched' ? image.fields.slice(1) : fields
-  const namedTable = lacksTable(result) ? cachedTable : await tableOf(recording, tableFields, image.marker?.version)
+  const namedTable = lacksTable(result)
+    ? cachedTable
+    : await tableOf(recording, tableFields, image.marker?.version)
   const table = namedTable.root ?? namedTable
   let rows = image.rows.map((row) => touchedRow(plan, namedTable, row))
   if (beforeImage !== undefined) {
