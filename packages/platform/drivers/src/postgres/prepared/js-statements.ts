@@ -45,6 +45,8 @@ export class JsStatements {
     const { command } = result
     if (command === 'BEGIN' || command?.startsWith('START')) this.#savepointsLeft = maxSavepoints
     else if (command === 'ROLLBACK' && !/\bTO\b/i.test(text)) this.#savepointsLeft = undefined
+    // A write outside of global transactions starts in this way if the driver has sent the BEGIN.
+    else if (command === 'SAVEPOINT') this.#savepointsLeft ??= 0
     // Updating a locked row in a subtransaction would create a multixact.
     else if (
       command === 'SELECT' &&
