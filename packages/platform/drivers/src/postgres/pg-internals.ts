@@ -3,7 +3,6 @@
  * before 8.18 two of them have no underscore.
  */
 import type { EventEmitter } from 'node:events'
-import type { Writable } from 'node:stream'
 import { isOutside, bindCallbacks, keepContext, override } from '../caller-context.ts'
 import { memoize } from '../memoize.ts'
 import type { PgField, PgQuery, PgResult, PgTypes } from './pg-driver.ts'
@@ -37,6 +36,8 @@ export interface PlainQuery extends DriverQuery {
 
 export interface PlainQueryConfig extends PgQuery {
   readonly name?: string
+  /** Forces the extended protocol for a query without values. Releases before 8.13 ignore it. */
+  readonly queryMode?: 'extended'
   /** The number of statements that are sent ahead of this one. Their rows are dropped. */
   readonly leadingCount?: number
 }
@@ -44,7 +45,7 @@ export interface PlainQueryConfig extends PgQuery {
 export type PlainQueryClass = new (config: PlainQueryConfig) => PlainQuery
 
 export interface DriverConnection extends EventEmitter {
-  readonly stream: Pick<Writable, 'destroy' | 'writable' | 'write'>
+  readonly stream: { destroy(): void; cork(): void; uncork(): void }
   /**
    * The SQL of named statements: first those that the server has parsed, then those that are sent
    * but not yet confirmed.
@@ -52,6 +53,8 @@ export interface DriverConnection extends EventEmitter {
   readonly parsedStatements: Readonly<Record<string, string | undefined>>
   readonly submittedNamedStatements?: Readonly<Record<string, string | undefined>>
   parse(statement: { readonly name: string; readonly text: string }): void
+  bind(message: { readonly values: readonly (string | Buffer)[] }): void
+  execute(message: object): void
   sync(): void
 }
 

@@ -65,7 +65,7 @@ export interface JsOptions {
   readonly database: string
   readonly path?: string | false
   readonly prepare?: boolean
-  readonly serializers: Readonly<Record<number, ((value: unknown) => unknown) | undefined>>
+  readonly serializers?: Readonly<Record<number, ((value: unknown) => unknown) | undefined>>
   onclose?: unknown
   /** A custom function that opens the socket. */
   socket?: ((options: JsOptions) => Socket | Promise<Socket>) | undefined

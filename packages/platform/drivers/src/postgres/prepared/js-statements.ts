@@ -182,7 +182,7 @@ function canSerialize(
   try {
     return parameters.every(({ value }, i) => {
       if (value === null || value === undefined) return value === null
-      const serialize = root.options.serializers[types[i]!] ?? ((one) => `${one as string}`)
+      const serialize = root.options.serializers![types[i]!] ?? ((one) => `${one as string}`)
       return typeof serialize(value) === 'string'
     })
   } catch {

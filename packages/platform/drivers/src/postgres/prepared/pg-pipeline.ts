@@ -11,6 +11,7 @@
  *
  * After such a failure the statements run again, unprepared.
  */
+import type { Writable } from 'node:stream'
 import { sqlState, type LeadingStatement, type PgQuery, type PgResult } from '../pg-driver.ts'
 import { valueMapperOf, type DriverClient, type PlainQueryClass } from '../pg-internals.ts'
 import {
@@ -149,7 +150,7 @@ export class PgPipeline {
     }
     messages.push(sync)
     const leadingCount = steps.length - 1 + (isGuarded ? 2 : 0)
-    const { stream } = this.#client.connection
+    const stream = this.#client.connection.stream as Writable
     return this.#host.run({ text: query.text, rowMode: query.rowMode, leadingCount }, () => {
       if (stream.writable) stream.write(Buffer.concat(messages))
     })
