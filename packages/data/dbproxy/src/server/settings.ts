@@ -120,7 +120,10 @@ export const proxySettings = {
   },
 } as const satisfies ConfigSchema
 
-export type ProxySettings = Config<typeof proxySettings>
+/** `pipelining` is optional, because programs for earlier releases build this object without it. */
+export type ProxySettings = Omit<Config<typeof proxySettings>, 'pipelining'> & {
+  readonly pipelining?: boolean
+}
 
 export function limitsOf(settings: ProxySettings): Limits {
   return {
