@@ -1,4 +1,5 @@
 /** Runs a statement that names its primary key after it has taken the global lock (../../lock-first.ts). */
+import { memoize } from '@settee/drivers/internal'
 import {
   rawText,
   sqlState,
@@ -22,15 +23,19 @@ import { firstImageName } from './statement.ts'
  * - The wait for a table, or for another INSERT of the key, stays well below the default of
  *   `lockWaitWithRowLocksMs`.
  * - A plan that was made while the undo table was empty would scan it for ever.
+ * - The plan does not depend on the parameters, so the first five executions need not plan again.
  * - A policy on the undo table causes an error, instead of hiding later branches.
  */
 const settings = {
   text:
     "SELECT WHERE pg_catalog.concat(pg_catalog.set_config('lock_timeout', '20', true), " +
     "pg_catalog.set_config('enable_seqscan', 'off', true), " +
+    "pg_catalog.set_config('plan_cache_mode', 'force_generic_plan', true), " +
     "pg_catalog.set_config('row_security', 'off', true)) IS NULL",
   prepare: true,
 }
+
+const cachedReferenceOf = memoize(referenceOf)
 
 const cancelledState = '57014'
 /** The classes of errors that a changed table causes. */
@@ -48,7 +53,7 @@ export async function runLockFirst(
   const values = query.values ?? []
   if (client.queryAfter === undefined && client.queryAtomically === undefined) return undefined
   if (values.length !== plan.keyed!.parameterCount) return undefined
-  const table = await tables.byName(client, referenceOf(plan.relation))
+  const table = await tables.byName(client, cachedReferenceOf(plan.relation))
   const undoTableSql = await undoTable.find(client)
   const statement = table && keyedStatementOf(environment, plan, table, undoTableSql!)
   const key = statement && readKey(statement, values)

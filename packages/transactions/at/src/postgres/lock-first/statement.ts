@@ -55,7 +55,9 @@ export function buildStatement(environment: AtEnvironment, parts: StatementParts
     form.returning.length === 0 ? insert : `, "settee:log" AS (${insert}) SELECT * FROM ${changed}`
   // A prepared statement keeps the types of its parameters, so a changed table needs another text.
   const version = hash('sha256', table.fingerprint).slice(0, 16)
-  return `WITH ${changed} AS (${changeSql(parts)}) ${main} /* ${version} */`
+  // This query never runs, but it is valid only while these columns are the primary key.
+  const keyCheck = `SELECT ctid FROM ${table.sql} GROUP BY ${table.primaryKey.map(nameOf).join()}`
+  return `WITH "settee:key" AS (${keyCheck}), ${changed} AS (${changeSql(parts)}) ${main} /* ${version} */`
 }
 
 const xidSql = (form: KeyedForm): string => `$${form.parameterCount + 1}::pg_catalog.text`
@@ -114,7 +116,8 @@ const oidSql = (name: string): string => `${quoteLiteral(name)}::pg_catalog.regc
 
 /**
  * A changed table must fail the statement, even if no row matches, because a new statement trigger
- * would still write. The version does not cover the names and types of columns.
+ * would still write. The version does not cover the types of columns. Comparing rows of different
+ * types is an error, and costs nothing, because the planner evaluates it.
  */
 function checksSql(parts: StatementParts): string {
   const { plan, form, table, recorded } = parts
@@ -122,15 +125,15 @@ function checksSql(parts: StatementParts): string {
   const used = table.columns.filter(
     (one) => recorded.includes(one) || text.includes(nameOf(one).slice(1, -1).toLowerCase()),
   )
-  const names = table.columns.map(({ name }) => `${JSON.stringify(name)}:null`).join(',')
+  const actual = used.map((one) => `(NULL::${table.sql}).${nameOf(one)}`)
+  // A domain may reject a cast of NULL.
+  const expected = used.map(({ typeOid, typeSql }) =>
+    typeOid === 0 ? `(NULL::${typeSql}[])[1]` : `NULL::${typeSql}`,
+  )
   const isUnchanged = [
     `${oidSql(table.sql)} = '${table.oid}'::pg_catalog.oid`,
     `${withVersionForm(versionSql(oidSql(table.sql)), table.versionForm)} = ${quoteLiteral(table.shortVersion)}`,
-    `(SELECT pg_catalog.row_to_json(r.*)::pg_catalog.text FROM (SELECT (NULL::${table.sql}).*) r) = ${quoteLiteral(`{${names}}`)}`,
-    ...used.map(
-      (one) =>
-        `pg_catalog.pg_typeof((NULL::${table.sql}).${nameOf(one)}) = ${quoteLiteral(one.typeSql)}::pg_catalog.regtype`,
-    ),
+    `pg_catalog.record_image_eq(ROW(${actual.join()}), ROW(${expected.join()}))`,
   ]
   const check = assertSql(isUnchanged.join(' AND '), 'the table has changed')
   if (plan.verb !== 'INSERT') return check
@@ -138,9 +141,8 @@ function checksSql(parts: StatementParts): string {
   return `${check} AND ${assertSql(hasKey, 'the row has another key')}`
 }
 
-/** The subquery keeps the planner from evaluating the failure for its estimates. */
 function assertSql(condition: string, reason: string): string {
-  return `CASE WHEN ${condition} THEN true ELSE (SELECT ${failSql(reason)}) = '' END`
+  return `CASE WHEN ${condition} THEN true ELSE ${failSql(reason)} IS NULL END`
 }
 
 function logSql(

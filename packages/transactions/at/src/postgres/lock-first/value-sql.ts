@@ -16,17 +16,17 @@ export function hasValueSql({ typeName }: Column): boolean {
   return !typeName.startsWith('_')
 }
 
+/** Their text is their JSON. */
+const bareTypes: ReadonlySet<string> = new Set(['bool', 'int2', 'int4'])
+
 export function valueSql(column: Column, value: string): string {
+  if (bareTypes.has(column.typeName)) return `COALESCE(${value}::pg_catalog.text, 'null')`
   // IS NULL would also match a composite value whose fields are all NULL.
   return `CASE WHEN ${value} IS NOT DISTINCT FROM NULL THEN 'null' ELSE ${presentSql(column, value)} END`
 }
 
 function presentSql({ typeName, jdbcType }: Column, value: string): string {
   switch (typeName) {
-    case 'bool':
-    case 'int2':
-    case 'int4':
-      return `${value}::pg_catalog.text`
     case 'int8':
     case 'oid':
       return pairSql('java.lang.Long', value)

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { accounts, add, drivers, missed, useDatabase, type Fixture } from './fixture.ts'
 
-const schema = `${accounts}; ALTER TABLE account ADD at timestamp, ADD memo text DEFAULT 'm';
+const schema = `${accounts}; ALTER TABLE account ADD at timestamp, ADD memo int;
   CREATE SCHEMA other; CREATE TABLE other.account (id int PRIMARY KEY, money numeric);
   INSERT INTO other.account VALUES (1, 100); CREATE TABLE child (id int PRIMARY KEY);
   INSERT INTO child VALUES (1);
   CREATE FUNCTION mark() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN NEW.note = NEW.money; RETURN NEW; END$$;
   CREATE FUNCTION purge() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN DELETE FROM child; RETURN NULL; END$$;
-  UPDATE account SET note = money`
+  UPDATE account SET note = money, memo = id`
 const alter = 'ALTER TABLE account'
 const remove = 'DELETE FROM account WHERE money <> $1 AND id = $2'
 const setTime = 'UPDATE account SET at = $1 WHERE id = $2'
@@ -19,11 +19,12 @@ const changes: Record<string, [change: string, text: string, before?: unknown, a
   'an added column': [`${alter} ADD x int; UPDATE account SET x = 3`, remove],
   'an added column in the result': [`${alter} ADD x int`, `${add} RETURNING *`],
   'a dropped column': [`${alter} DROP note`, remove],
-  'a renamed column': [`${alter} RENAME note TO x`, `${add} RETURNING *`],
-  'swapped names': [
-    `${alter} RENAME note TO x; ${alter} RENAME memo TO note; ${alter} RENAME x TO memo`,
+  'a renamed column': [`${alter} RENAME note TO x`, remove],
+  'a key whose name another column has taken': [
+    `${alter} RENAME id TO x; ${alter} RENAME memo TO id; ${alter} RENAME x TO memo`,
     remove,
   ],
+  'another primary key': [`${alter} DROP CONSTRAINT account_pkey, ADD PRIMARY KEY (memo)`, add],
   'a wider type': [`${alter} ALTER money TYPE numeric`, add, 1, '0.5'],
   'a new type without a rewrite': [`${alter} ALTER at TYPE timestamptz`, setTime, time, time],
   'a new trigger': [
@@ -79,7 +80,7 @@ describe('lock first on a PostgreSQL table that has changed', () => {
           expected,
         )
         assert.deepEqual([f.steps, await dump(f)], [missed, earlier])
-        if (!/column|names|type/.test(name)) return
+        if (!/ed column|type/.test(name)) return
         await f.undo(() => f.query(text, [after, 20]))
         assert.deepEqual(f.steps, ['lock first'])
       })

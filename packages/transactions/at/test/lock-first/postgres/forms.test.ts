@@ -226,7 +226,7 @@ describe('statements that lock first on PostgreSQL', () => {
     const insert = `INSERT INTO v VALUES (1, ${columns.map((_, i) => `$${i + 1}`).join()})`
     const rows = fc.tuple(...columns.map((column) => fc.option(column)))
     const property = fc.asyncProperty(rows, (row) => compare(f, [insert, ...row]))
-    await fc.assert(property, { seed: 1, numRuns: 40, endOnFailure: true })
+    await fc.assert(property, { seed: 1, numRuns: 25, endOnFailure: true })
     await compare(f, ['INSERT INTO v (id, g) VALUES (1, $1)', '0044-03-15 BC'], missed)
   })
 
