@@ -55,7 +55,14 @@ async function createFixture(t: TestContext, server: SharedServer, options: Opti
   const { tx, steps, afterNextLock } = openClient(t, address)
   at(tx, driver === 'pg' ? pools[0] : sql, atOptions)
   return {
-    ...{ tx, steps, afterNextLock, plain, wire, url, address, sql },
+    tx,
+    steps,
+    afterNextLock,
+    plain,
+    wire,
+    url,
+    address,
+    sql,
     /** A second pool, which always takes the ordinary path. */
     ordinary: at(tx, pools[1]!, { lockFirst: false, lockWaitWithRowLocksMs: 30_000 }),
     /** Uses one connection. */

@@ -38,7 +38,8 @@ const keyed: readonly Case[] = [
   // Prisma, Drizzle, Knex, TypeORM and Sequelize
   [
     'UPDATE "public"."account" SET "money" = ("public"."account"."money" - $1) WHERE ("public"."account"."id" = $2 AND 1=1) RETURNING "public"."account"."id", "public"."account"."money"',
-    ...['1', '1'],
+    '1',
+    '1',
   ],
   ['update "account" set "money" = "account"."money" - $1 where "account"."id" = $2', 1, 1],
   ['update "account" set "money" = "money" + $1 where "id" = $2 returning *', 1, 1],
@@ -46,7 +47,9 @@ const keyed: readonly Case[] = [
   [`UPDATE "account" SET "money"="money"+ 1 WHERE "id" = '1' RETURNING *`],
   [
     'UPDATE other."Line" SET m = CAST($1::text AS mood), v = 4 WHERE "Order" = $2::uuid AND n = $3',
-    ...['sad', uuid.toUpperCase(), 9007199254740993n],
+    'sad',
+    uuid.toUpperCase(),
+    9007199254740993n,
   ],
   ['UPDATE member SET v = 2 WHERE name = $1', 'é,;'],
   ["UPDATE member SET v = 2 WHERE name = ''"],
@@ -56,7 +59,8 @@ const keyed: readonly Case[] = [
   ["INSERT INTO account AS a (note, id) VALUES (concat('a', 'b'), 99) RETURNING a.*"],
   [
     `insert into other."Line" ("Order", v, n, m, at) values ($1, default, $2, 'sad', NULL) returning *`,
-    ...[uuid, 1],
+    uuid,
+    1,
   ],
   ['DELETE FROM account WHERE id = $1 RETURNING *', 1],
   [`DELETE FROM other."Line" WHERE n = 9007199254740993 AND "Order" = '${uuid}'`],
@@ -219,9 +223,14 @@ describe('statements that lock first on PostgreSQL', () => {
     const columns = [
       text.map((one) => one.replaceAll('\0', '')),
       fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),
-      ...[fc.double(), fc.double(), fc.float()],
+      fc.double(),
+      fc.double(),
+      fc.float(),
       fc.uint8Array({ maxLength: 200, size: 'max' }).map((bytes) => Buffer.from(bytes)),
-      ...[time, time, time, fc.json()],
+      time,
+      time,
+      time,
+      fc.json(),
     ]
     const insert = `INSERT INTO v VALUES (1, ${columns.map((_, i) => `$${i + 1}`).join()})`
     const rows = fc.tuple(...columns.map((column) => fc.option(column)))
