@@ -164,5 +164,5 @@ function ruleNameOf(transactionName: string): string {
   // The key is the user's text, and may contain brackets itself.
   const keyAt = transactionName.endsWith(']') ? transactionName.indexOf(' [') : -1
   const name = keyAt > 0 ? transactionName.slice(0, keyAt) : transactionName
-  return name.replace(/(?<=[\w$])\([\w$.;<>?[\], ]*\)$/, '')
+  return name.endsWith(')') ? name.replace(/(?<=[\w$])\([\w$.;<>?[\], ]*\)$/, '') : name
 }

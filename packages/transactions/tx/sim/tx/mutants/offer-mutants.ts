@@ -72,7 +72,7 @@ export const offerMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: notHonoured,
-    knownSeeds: [36],
+    knownSeeds: [106],
   },
   {
     name: 'reserved-xid-skips-lock-checks',
@@ -96,7 +96,7 @@ export const offerMutants: readonly Mutant[] = [
     description: 'a withdrawal frees a row that a later branch has written',
     patches: [{ path: `${core}/withdrawal.ts`, from: 'other.order > order &&', to: 'false &&' }],
     caughtBy: brokenLocks,
-    knownSeeds: [198],
+    knownSeeds: [31],
   },
   {
     name: 'withdrawn-branch-is-committed',
