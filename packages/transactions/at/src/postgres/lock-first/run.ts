@@ -51,7 +51,10 @@ export async function runLockFirst(
 ): Promise<PgResult | undefined> {
   const { tables, undoTable } = environment
   const values = query.values ?? []
-  if (client.queryAfter === undefined && client.queryAtomically === undefined) return undefined
+  // Planning the statement each time costs the server more than the ordinary path. The query that
+  // reads the stamp also detects a pooler.
+  if (client.preparedStatements?.isEnabled === false) await environment.readStamp?.()
+  if (client.preparedStatements?.isEnabled !== true) return undefined
   if (values.length !== plan.keyed!.parameterCount) return undefined
   const table = await tables.byName(client, cachedReferenceOf(plan.relation))
   const undoTableSql = await undoTable.find(client)

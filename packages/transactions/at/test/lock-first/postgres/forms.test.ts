@@ -74,7 +74,7 @@ const others: readonly Case[] = [
   ['UPDATE account SET money = 1 WHERE id IS DISTINCT FROM 1'],
   ['UPDATE account SET money = 1 WHERE id = 1::float8'],
   ['UPDATE account SET money = 1 WHERE id = $1', ' 01'],
-  ['UPDATE account SET money = 1 WHERE id = 1 AND pg_try_advisory_xact_lock(1)'],
+  ['UPDATE account SET note = pg_try_advisory_xact_lock(1) WHERE id = 1'],
   ['UPDATE account SET money = (SELECT max(v) FROM post) WHERE id = 1'],
   ['UPDATE account SET id = 1, money = 2 WHERE id = 1'],
   ['UPDATE other."Line" SET v = 2 WHERE "Order" = $1', uuid],
@@ -184,6 +184,12 @@ describe('statements that lock first on PostgreSQL', () => {
       async () => f.sql`UPDATE account SET ${f.sql({ money: 5 })} WHERE id = ${1n} RETURNING money`,
     )
     assert.deepEqual([[...rows], f.steps, await f.money()], [[{ money: 5 }], ['lock first'], 100])
+  })
+
+  test('a session without prepared statements takes the ordinary path', async (t) => {
+    const f = await open(t, { preparedStatements: false })
+    await f.undo(() => f.query(add, [1, 1]))
+    assert.deepEqual(f.steps, ['ordinary'])
   })
 
   test('other statements take the ordinary path', async (t) => {
