@@ -32,6 +32,8 @@ export class Lease {
   readonly #fence: Fence
   #queuedQueries: JsQuery[] = []
   #isPipelineFull: boolean
+  /** True while only the empty statement that began the lease is in flight. */
+  #isStarting = true
   #isLost = false
   /** The final empty statement, which returns the connection. */
   #releaseQuery: JsQuery | undefined
@@ -79,11 +81,16 @@ export class Lease {
     const queuedQueries = this.#queuedQueries
     this.#queuedQueries = []
     this.#isPipelineFull = false
+    this.#isStarting = false
     for (const query of queuedQueries) this.#send(query)
   }
 
   #send(query: JsQuery): void {
     if (query.cancelled !== null) return
+    // A query with parameters is first described, without a Sync. PgBouncer would give its server
+    // away after the empty statement, and drop the description.
+    if (this.#isStarting && query.args.length > 0) this.#isPipelineFull = true
+    this.#isStarting = false
     if (this.#isLost || this.#isReleased) {
       query.reject(closedError())
     } else if (this.#isPipelineFull) {
