@@ -199,6 +199,19 @@ function cutAfter(text: string, packetCount: number): void {
 }
 
 function testLostConnections(): void {
+  test('a reply that lacks the results it announces rolls back', { timeout: 60_000 }, async () => {
+    // An OK packet that announces another result, between the replies to the two option commands.
+    const eof = '05000001fe00000300'
+    const reply = Buffer.from(`${eof}070000010000000b000000${eof}`, 'hex')
+    proxy.filters.request = (bytes, connection) => {
+      if (!bytes.includes('XA PREPARE')) return bytes
+      delete proxy.filters.request
+      return void connection.client.write(reply)
+    }
+    await assert.rejects(runAll(transfer), /rolled back/)
+    assert.deepEqual(await readSums(), [0, 0])
+  })
+
   test('a connection that is lost after any reply to a prepare rolls back all shards', async () => {
     for (let count = 0; count < 5; count++) {
       cutAfter('XA PREPARE', count)

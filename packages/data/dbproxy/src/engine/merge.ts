@@ -20,6 +20,8 @@ interface Stream {
 export class Merger {
   readonly #streams: readonly Stream[]
   readonly #measure: typeof sizeOf
+  /** A row of the last group that `next` has returned. */
+  #lastGroupRow: Row | undefined
 
   /** @param measure returns the size with which rows count against a limit. */
   constructor(readers: readonly LinkReader<unknown, unknown>[], measure: typeof sizeOf = sizeOf) {
@@ -72,7 +74,7 @@ export class Merger {
       await settleAll(streams.filter(needsRows).map(readAhead))
       const leadingRows = streams.map(({ rows }) => rows.slice(0, rowsPerStream))
       const rows = leadingRows.flat()
-      const compare = await sorter.comparerOf(rows, keys)
+      const compare = await this.#comparerOf(sorter, rows, keys)
       const firstIndexes = leadingRows.map((_, at) =>
         leadingRows.slice(0, at).reduce((sum, { length }) => sum + length, 0),
       )
@@ -90,11 +92,27 @@ export class Merger {
           const left = leadingRows[index]!.filter((_, at) => !canEmit(firstIndexes[index]! + at))
           stream.rows = [...left, ...stream.rows.slice(rowsPerStream)]
         }
-        return emittableIndexes.toSorted(compare).map((at) => rows[at]!)
+        const batch = emittableIndexes.toSorted(compare).map((at) => rows[at]!)
+        if (maxGroupBytes) this.#lastGroupRow = batch.at(-1)
+        return batch
       }
       if (this.#measure(rows) > maxGroupBytes!)
         throw tooLarge('the values of one group', 'narrow the query')
     }
+  }
+
+  /** Refuses a row whose group may have been returned, because the group would appear twice. */
+  async #comparerOf(
+    sorter: Sorter,
+    rows: readonly Row[],
+    keys: readonly SortKey[],
+  ): Promise<(one: number, other: number) => number> {
+    const last = this.#lastGroupRow
+    if (last === undefined || rows.length === 0) return sorter.comparerOf(rows, keys)
+    const compare = await sorter.comparerOf([...rows, last], keys)
+    if (rows.some((_, at) => compare(at, rows.length) <= 0))
+      throw tooLarge('the groups that a shard sorts inexactly', 'raise max_sort_length')
+    return compare
   }
 }
 

@@ -297,6 +297,8 @@ export class WireLink implements Link<Form, Buffer, Head>, Pipeline {
   }
 
   #onEof(status: number): Part {
+    // After KILL QUERY between two statements, the server omits the results that it has announced.
+    if (this.#phase === 'first') throw new Error('the server has cut its reply short')
     if (this.#phase === 'rows') {
       this.#onStatus(status)
       return 'end'
