@@ -13,7 +13,7 @@ export function skipTime(state: CoordinatorState, command: SkipTimeCommand): Com
   // Ids contain the time, so advancing the last id records the jump in snapshots too. A node that
   // starts from a snapshot then does not skip the same time again.
   state.lastId = new IdSequence(state.lastId).next(command.now)
-  for (const block of state.reservations.blocks) block.usableUntil += command.skippedMs
+  // Reservations are not extended: those of a restored backup have xids that were used after it.
   const effects: Effect[] = []
   for (const transaction of state.transactions.values()) {
     const { xid, status, timeoutMs, skippedMs = 0 } = transaction

@@ -12,6 +12,8 @@ import {
   type CleanUps,
 } from '../../test/support/server/clients.ts'
 import { createTx } from '../client/tx.ts'
+import { hasExpired } from '../core/reservations.ts'
+import { skipTime } from '../core/skip-time.ts'
 import { BranchType, MessageType } from '../protocol/index.ts'
 import { beginNotice, reservationUseMs } from '../protocol/reservation.ts'
 import type { TxServerOptions } from '../server.ts'
@@ -132,6 +134,16 @@ test('an xid that nobody has named within its timeout is rolled back', async (t)
   assert.equal(await client.commit(late[0]!), 'TimeoutRollbacked')
   await assert.rejects(stock.branch(late[1]!, 'item:1'))
   for (const xid of late) assert.equal(await client.statusOf(xid), 'TimeoutRollbacked')
+})
+
+test('the time that a new leader skips does not renew the reservations of a backup', async (t) => {
+  const { client, state } = await start(t)
+  await client.reserve(1, 1000)
+  const block = state.reservations.blocks[0]!
+  const skippedMs = 3_600_000
+  const now = block.usableUntil + skippedMs
+  skipTime(state, { kind: 'skipTime', now, skippedMs })
+  assert.equal(hasExpired(block, now), true)
 })
 
 for (const options of [
