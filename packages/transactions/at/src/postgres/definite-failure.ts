@@ -4,6 +4,8 @@ import { sqlState, type PgClient } from '@settee/drivers/internal/postgres'
 /** True if nothing was sent, or if the server has reported the failure and is still connected. */
 export function isDefiniteFailure(client: PgClient, error: unknown): boolean {
   if (isUnsent(error)) return true
+  // A driver may report these before it notices that the connection has ended.
+  if (/^(?:08|57P)/.test(sqlState(error) ?? '')) return false
   return client.isLost?.() === false ? sqlState(error) !== undefined : hasErrorSeverity(error)
 }
 

@@ -64,7 +64,9 @@ export class JsStatements {
       const prepared = query.prepare ? this.#use(query) : undefined
       return prepared ? this.#execute(query, prepared) : this.#send(query)
     })
-    await Promise.allSettled(all)
+    const [begin] = await Promise.allSettled(all)
+    // After a cancelled BEGIN the last query commits by itself, so only its outcome counts.
+    if (begin!.status === 'rejected') return all.at(-2)!
     try {
       return (await Promise.all(all)).at(-2)!
     } catch (error) {
