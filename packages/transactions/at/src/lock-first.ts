@@ -15,10 +15,16 @@ import { runOutside } from '@settee/drivers/internal'
 import { isSetteeError, type Clock } from '@settee/kit/internal'
 import { BranchType, type InternalResourceHost } from '@settee/tx/internal/resource'
 import type { Long } from '@settee/wire/internal'
-import type { BranchEnvironment } from './branch.ts'
+import type { LockEnvironment } from './global-lock.ts'
+import type { OutsideWriteMonitor } from './outside-writes.ts'
 import { noteCommit } from './retry-on-lock-conflict.ts'
 import type { BranchKey } from './undo/undo-log.ts'
 import { watchUndoLog } from './watch.ts'
+
+interface WriteEnvironment extends LockEnvironment {
+  readonly outsideWrites: OutsideWriteMonitor
+  readonly readStamp?: (() => string | Promise<string>) | undefined
+}
 
 /** One execution of a statement, with the database-specific operations. */
 export interface KeyedWrite<Result> {
@@ -93,7 +99,7 @@ export class LockFirst {
    * @returns undefined if nothing was written, and the ordinary path must run the statement.
    */
   async run<Result>(
-    environment: BranchEnvironment,
+    environment: WriteEnvironment,
     write: KeyedWrite<Result>,
   ): Promise<Result | undefined> {
     if (this.#isPaused(write)) return undefined
@@ -135,7 +141,7 @@ export class LockFirst {
 
   /** @param release allows the commit. */
   async #write<Result>(
-    environment: BranchEnvironment,
+    environment: WriteEnvironment,
     write: KeyedWrite<Result>,
     branch: BranchKey,
     release: () => void,
@@ -164,7 +170,7 @@ export class LockFirst {
    * branch would delete its marker.
    */
   async #fence(
-    environment: BranchEnvironment,
+    environment: WriteEnvironment,
     write: KeyedWrite<unknown>,
     branch: BranchKey,
   ): Promise<boolean> {
@@ -174,7 +180,7 @@ export class LockFirst {
   }
 
   /** A branch that stays has no undo log, and merely keeps its lock until the transaction ends. */
-  #withdraw({ resourceId }: BranchEnvironment, { xid, branchId }: BranchKey): Promise<boolean> {
+  #withdraw({ resourceId }: WriteEnvironment, { xid, branchId }: BranchKey): Promise<boolean> {
     return succeeds(this.#host.withdrawBranch(xid, { branchId, resourceId }))
   }
 }
@@ -184,7 +190,7 @@ export class LockFirst {
  * that matches no row.
  */
 async function register(
-  { port, resourceId, readStamp }: BranchEnvironment,
+  { port, resourceId, readStamp }: WriteEnvironment,
   { xid, lockKeys, statement }: KeyedWrite<unknown>,
 ): Promise<Long | undefined> {
   const registration = {

@@ -1,4 +1,5 @@
 /** Reads the CPU limit of this process from Linux's control groups, of version 1 or 2. */
+// tidy: decodes its own files
 import { readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 

@@ -61,4 +61,4 @@ export {
   type StatementText,
 } from './session.ts'
 export { defaultQuoting, textLiteral, writeLiteral, writeValues } from './sql-literals.ts'
-export type { InternalStatement } from './statement-batcher.ts'
+export type { InternalStatement } from './session.ts'

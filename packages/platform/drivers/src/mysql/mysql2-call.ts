@@ -28,8 +28,9 @@ import {
   type StatementCall,
   type StatementResult,
   type StatementText,
+  type InternalStatement,
 } from './session.ts'
-import { isJoinable, type InternalStatement } from './statement-batcher.ts'
+import { isJoinable } from './statement-batcher.ts'
 
 type Statement = QueryCommand | ExecuteCommand
 type Event = readonly [name: string | symbol, ...args: unknown[]]

@@ -23,7 +23,6 @@
  * In names, "own" means internal: a statement or connection of AT mode, not of the application.
  */
 import type { SeesOutsideWrites } from '../outside-writes.ts'
-import type { InternalStatement, StatementBatcher } from './statement-batcher.ts'
 
 /** A value in the server's text protocol: a string, the bytes of a binary column, or NULL. */
 export type RawValue = string | Buffer | null
@@ -124,6 +123,29 @@ export interface ApplicationSession extends MysqlSession {
  */
 export type BoundValue = string | number | bigint | boolean | Uint8Array | Date | null | undefined
 
+export interface InternalStatement {
+  readonly sql: string
+  readonly values?: readonly BoundValue[]
+  /**
+   * Whether preparing pays. The text must contain no SQL of the application, and must not depend on
+   * the session's database or sql_mode. Only on MariaDB may it have values.
+   */
+  readonly isRecurring?: boolean
+  /** For a statement of the application: receives the driver's result. */
+  readonly onSuccess?: (driverResult: unknown) => void
+  /** For a statement of the application: the text that its error shows. */
+  readonly originalSql?: string
+}
+
+/** Sends several statements in one text; see statement-batcher.ts. */
+export interface Batcher {
+  readonly prepared: { isAvailable(sql: string): boolean }
+  /** Whether the next batch can share a round trip, and may contain the application's statement. */
+  canJoin(): Promise<boolean>
+  /** Runs the statements in order, until one fails. Each must have exactly one result. */
+  run(statements: readonly InternalStatement[]): Promise<RawResult[]>
+}
+
 /** One connection to the server, as AT mode uses it for internal statements. */
 export interface MysqlSession {
   readonly address: MysqlAddress
@@ -139,7 +161,7 @@ export interface MysqlSession {
   run(sql: string, values?: readonly BoundValue[]): Promise<RawResult>
   /** True if no statement has set an isolation level. No variable shows that of one transaction. */
   readonly hasDefaultIsolation?: boolean
-  readonly batcher?: StatementBatcher | undefined
+  readonly batcher?: Batcher | undefined
   /** The current state. Queries the server only if a statement may have changed it. */
   state(): Promise<SessionState>
   /**

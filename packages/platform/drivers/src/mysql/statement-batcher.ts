@@ -7,22 +7,15 @@
  */
 import { PreparedStatements } from './prepared-statements.ts'
 import { settingsToOverride } from './session-state.ts'
-import type { BoundValue, MysqlSession, RawResult, SessionState } from './session.ts'
+import type {
+  Batcher,
+  BoundValue,
+  InternalStatement,
+  MysqlSession,
+  RawResult,
+  SessionState,
+} from './session.ts'
 import { writeLiteral, writeValues } from './sql-literals.ts'
-
-export interface InternalStatement {
-  readonly sql: string
-  readonly values?: readonly BoundValue[]
-  /**
-   * Whether preparing pays. The text must contain no SQL of the application, and must not depend on
-   * the session's database or sql_mode. Only on MariaDB may it have values.
-   */
-  readonly isRecurring?: boolean
-  /** For a statement of the application: receives the driver's result. */
-  readonly onSuccess?: (driverResult: unknown) => void
-  /** For a statement of the application: the text that its error shows. */
-  readonly originalSql?: string
-}
 
 export interface JoinedResult extends RawResult {
   readonly driverResult?: unknown
@@ -54,7 +47,7 @@ export function isJoinable(sql: string): boolean {
   return sql.length <= maxJoinedLength && !mayHaveSecondStatement(`${sql}.`)
 }
 
-export class StatementBatcher {
+export class StatementBatcher implements Batcher {
   readonly prepared: PreparedStatements
   readonly #session: MysqlSession
   readonly #multi: MultiStatements | undefined
@@ -68,13 +61,11 @@ export class StatementBatcher {
     )
   }
 
-  /** Whether the next batch can share a round trip, and may contain the application's statement. */
   async canJoin(): Promise<boolean> {
     if (this.#multi?.isOn === false) await this.#multi.turnOn()
     return this.#multi?.isOn === true
   }
 
-  /** Runs the statements in order, until one fails. Each must have exactly one result. */
   async run(statements: readonly InternalStatement[]): Promise<RawResult[]> {
     const state = await this.#session.state()
     for (const { sql, isRecurring } of statements)

@@ -116,7 +116,7 @@ test('the check for later branches locks no gap, even under SERIALIZABLE', async
   await run(async () => {
     const held = Promise.withResolvers<() => void>()
     filters.request = (bytes, { target }) =>
-      bytes.includes('UPDATE account') ? void held.resolve(() => target.write(bytes)) : bytes
+      bytes.includes('UPDATE account') ? held.resolve(() => target.write(bytes)) : bytes
     const paying = client.query(pay, [1, 1])
     const release = await held.promise
     await admin

@@ -136,7 +136,7 @@ export interface HeldWrite {
 /** A relay to the database, which can hold back a statement. */
 async function startWire(t: TestContext, port: number) {
   const idle = Buffer.from('Z\0\0\0\u0005I')
-  let wanted: { text: string; resolve(write: HeldWrite): void } | undefined
+  let wanted: { text: string; resolve: (write: HeldWrite) => void } | undefined
   const held = new Map<object, Buffer[]>()
   const relay = await startRelay(t, port, {
     endDelayMs: Infinity,

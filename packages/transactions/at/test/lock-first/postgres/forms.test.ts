@@ -92,7 +92,7 @@ const others: readonly Case[] = [
 function observe(f: Fixture, [text, ...values]: Case, isOffered: boolean) {
   const { port } = f.tx.resources
   return f.undo(async () => {
-    const { registerBranch } = port
+    const registerBranch = port.registerBranch.bind(port)
     let branch: unknown
     port.registerBranch = (one) => {
       branch = [one.lockKeys, one.statement, one.isExtended, typeof one.stamp]

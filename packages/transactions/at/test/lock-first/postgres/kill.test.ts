@@ -10,7 +10,7 @@ import { runWithXid } from '@settee/tx'
 import pg from 'pg'
 import { add, drivers, useDatabase, type Fixture, type HeldWrite } from './fixture.ts'
 
-const program = `${import.meta.dirname}/program.ts`
+const program = `${import.meta.dirname}/application-process.ts`
 const clear = 'UPDATE account SET money = 0, note = $1 WHERE id = $2'
 
 /** The application ignores the failure of the statement on row 1, and commits. */

@@ -39,8 +39,8 @@ export interface TestCoordinator {
   /** The errors that were reported to `onBadPeer`. */
   readonly accusations: SetteeError[]
   /** Advances the clock while the clients send heartbeats. */
-  pass(ms: number): Promise<void>
-  connect(options?: ClientOptions): Promise<TestClient>
+  pass(this: void, ms: number): Promise<void>
+  connect(this: void, options?: ClientOptions): Promise<TestClient>
 }
 
 /** A coordinator whose time advances only when the test moves it. */
