@@ -33,7 +33,7 @@ async function openFixture(open: Open) {
   const registerBranch = port.registerBranch.bind(port)
   let onWait = (): void => {}
   port.registerBranch = (branch) => {
-    if (!branch.holdsRowLocks) onWait()
+    if (!branch.holdsRowLocks && branch.lockWaitMs > 0) onWait()
     return registerBranch(branch).catch((error: unknown) => {
       if (isSetteeError(error, 'SETTEE_TX_LOCK_CONFLICT')) onWait()
       throw error

@@ -55,7 +55,7 @@ async function openBank(open: Open, settings: AtSettings) {
   let onWait = (): void => {}
   port.registerBranch = (branch) => {
     const registering = registerBranch(branch)
-    if (!branch.holdsRowLocks) onWait()
+    if (!branch.holdsRowLocks && branch.lockWaitMs > 0) onWait()
     return registering
   }
   const opened = await open(tx, { lockWaitMs: 60_000, ...settings })
