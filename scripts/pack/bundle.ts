@@ -41,6 +41,8 @@ const chunks = {
   'postgres-tables': [
     'at/dist/postgres/catalog/table-cache.js',
     'at/dist/postgres/column-values.js',
+    'at/dist/postgres/definite-failure.js',
+    'at/dist/postgres/plan.js',
     'at/dist/postgres/roles.js',
     'at/dist/postgres/undo-table.js',
     'at/dist/postgres/undo/context.js',

@@ -34,7 +34,7 @@ import {
   runStatementAsBranch,
 } from './local-branch.ts'
 import { failByConflict } from '../retry-on-lock-conflict.ts'
-import { planOutside, runOutsideCopy, runOutsideWrite } from './outside-write.ts'
+import { loadOutsideWrite } from './load-outside-write.ts'
 import { refuseCursor, resolvePass } from './pass-plan.ts'
 import {
   isChangePlan,
@@ -92,7 +92,9 @@ export class AtClient {
    */
   planOf(text: string, xid?: string): Plan | Promise<Plan> {
     if (xid === outsideXid && !this.isOpen)
-      return planOutside(this.#environment, this.#session, text)
+      return loadOutsideWrite().then((one) =>
+        one.planOutside(this.#environment, this.#session, text),
+      )
     const plan = this.#environment.planOf(this.#session, text)
     return plan instanceof Promise ? this.#explainFailure(plan, text) : plan
   }
@@ -119,6 +121,7 @@ export class AtClient {
     if (xid === undefined && this.#local === undefined) return undefined
     let plan = knownPlan ?? (await this.planOf(query.text, xid))
     if (xid === outsideXid && this.#local === undefined) {
+      const { runOutsideWrite } = await loadOutsideWrite()
       return runOutsideWrite(this.#environment, this.#session, { plan, query, isPooled })
     }
     if (plan.kind === 'PASS') plan = await this.#resolvePass(plan, xid)
@@ -159,6 +162,7 @@ export class AtClient {
     const plan = await this.planOf(text, xid)
     const query = { text }
     if (xid === outsideXid && local === undefined) {
+      const { runOutsideCopy } = await loadOutsideWrite()
       return runOutsideCopy(environment, session, { plan, query, send })
     }
     if (plan.kind !== 'OPAQUE') throw refuseCursor()
