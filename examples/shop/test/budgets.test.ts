@@ -29,7 +29,7 @@ import { StepCounter, type Operation, type Steps } from './support/step-counter.
 // prettier-ignore
 const budgets = {
   'an empty transaction':       { flushes:  2, roundTrips:  2, statements:  0 },
-  'two AT branches':            { flushes:  4, roundTrips:  8, statements:  8 },
+  'two AT branches':            { flushes:  4, roundTrips:  6, statements:  4 },
   'the same with a trigger':    { flushes:  4, roundTrips: 10, statements: 10 },
   'a job':                      { flushes:  1, roundTrips:  3, statements:  0 },
   'a saga of three steps':      { flushes:  4, roundTrips:  4, statements:  0 },

@@ -56,7 +56,7 @@ for (const driver of drivers) {
 
   for (const isLocal of [false, true]) {
     test(`${driver}: a table may change ${isLocal ? 'during a local transaction' : 'between statements'}`, async (t) => {
-      const service = await open(t)
+      const service = await open(t, { preparedStatements: isLocal || 'auto' })
       for (const [type, migration, value] of migrations) {
         await reset(type)
         await repeat(service)
@@ -96,6 +96,7 @@ for (const driver of drivers) {
 
   test(`${driver}: the application may drop the statements, and fail with a value`, async (t) => {
     const service = await open(t, {
+      preparedStatements: true,
       js: { transform: { column: { from: (name) => name.replace('_', '') } } },
     })
     for (const drop of ['DISCARD ALL', 'DEALLOCATE ALL', "DO 'BEGIN DEALLOCATE ALL; END'", '']) {
@@ -183,7 +184,7 @@ for (const driver of drivers) {
   })
 
   test(`${driver}: migrations under load lose no write`, async (t) => {
-    const { coordinator, transaction } = await open(t, { max: 4 })
+    const { coordinator, transaction } = await open(t, { max: 4, preparedStatements: true })
     const changes = [
       'ADD z int',
       'ALTER v TYPE bigint',

@@ -74,7 +74,9 @@ export class PgPipeline {
   run(query: PgQuery, leading?: LeadingStatement): Promise<PgResult> {
     const host = this.#host
     const status = host.getTransactionStatus()
-    const mayPrepare = this.statements.isEnabled && (status === 'I' || status === 'T')
+    const { isEnabled, setting } = this.statements
+    // The savepoint in an open transaction costs two more statements, so it is not the default.
+    const mayPrepare = status === 'T' ? setting === true : status === 'I' && isEnabled
     if (leading === undefined && !(mayPrepare && query.prepare)) return host.run(query)
     const queries = leading === undefined ? [query] : [leading, query]
     const steps = this.#toSteps(queries)
