@@ -1,5 +1,6 @@
 /** Measures how much of its CPU time and memory this process uses. */
 import { totalmem } from 'node:os'
+import { performance } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
 import type { NodeLoad } from '../core/load-planner.ts'
 import { readCpuQuota } from './cpu-quota.ts'
