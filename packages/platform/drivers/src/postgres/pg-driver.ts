@@ -50,6 +50,7 @@ export interface PreparedStatements {
   setting: boolean | 'auto'
   readonly isEnabled: boolean
   setBackendPid(pid: number): void
+  willPrepare(text: string): boolean
 }
 
 /** Runs statements on one connection. */

@@ -9,6 +9,7 @@ import type { Database, Pool } from './database.ts'
 import { countOrphans } from './dump.ts'
 import { trackTransactions, type OpenTransactions } from './open-transactions.ts'
 import type { Schema } from './schema.ts'
+import { createWarmUp, type WarmUp } from './warm-up.ts'
 
 export interface Application extends AsyncDisposable, Omit<OpenTransactions, 'close'> {
   readonly database: Database
@@ -16,6 +17,7 @@ export interface Application extends AsyncDisposable, Omit<OpenTransactions, 'cl
   readonly tx: Tx
   /** What the client and the coordinator have logged or reported. */
   readonly warnings: ReadonlySet<string>
+  readonly warmUp: WarmUp
   openPool(lockWaitMs: number): Pool
   /** Waits for the end of the rollback, which a slow machine reaches only after the response. */
   rollBack(xid: string): Promise<void>
@@ -46,6 +48,7 @@ export async function startApplication(database: Database, schema: Schema): Prom
     schema,
     tx,
     warnings,
+    warmUp: createWarmUp(tx, database.dialect),
     openPool(lockWaitMs) {
       const pool = database.openPool(tx, schema, {
         respectGlobalLocks: true,

@@ -32,7 +32,7 @@ const undoneOn: Record<Dialect, readonly string[]> = {
     ['view', 'function', 'procedure', 'lock first'],
   ].flat(),
   mysql: ['prefix index', 'expression index'],
-  mariadb: ['prefix index'],
+  mariadb: ['prefix index', 'lock first'],
 }
 
 const plantedFaults = [

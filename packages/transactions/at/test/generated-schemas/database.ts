@@ -43,9 +43,16 @@ export type Outcome =
     }
 
 /** Runs a single statement as it is, and several between BEGIN and COMMIT. */
-export async function runLocally(pool: Pool, statements: readonly Statement[]): Promise<Outcome> {
+export async function runLocally(
+  pool: Pool,
+  statements: readonly Statement[],
+  warmUp: (session: Session, sql: string) => Promise<void>,
+): Promise<Outcome> {
   using session = await pool.connect()
-  if (statements.length === 1) return await runStatements(session, statements)
+  if (statements.length === 1) {
+    await warmUp(session, statements[0]!.sql)
+    return await runStatements(session, statements)
+  }
   await session.run('BEGIN')
   const outcome = await runStatements(session, statements, 'COMMIT')
   if (outcome.kind !== 'done') await session.run('ROLLBACK')

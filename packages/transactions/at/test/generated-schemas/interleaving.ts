@@ -78,8 +78,8 @@ export class Interleaving {
     }
     const transaction = this.#open.get(writer)
     const [expected, expectedDump] = await this.#runWithoutSettee(statements)
-    const work = (): Promise<Outcome> => runLocally(this.#pool, statements)
-    const { lockedFirst } = this.#application
+    const { lockedFirst, warmUp } = this.#application
+    const work = (): Promise<Outcome> => runLocally(this.#pool, statements, warmUp)
     const earlierCount = lockedFirst.size
     const outcome = await (transaction === undefined ? work() : runWithXid(transaction.xid, work))
     const difference = await this.#readChanges()

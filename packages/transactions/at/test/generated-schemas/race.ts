@@ -34,7 +34,7 @@ export async function runRace(
     const actions = Array.from({ length: 4 }, () => generateStatements(source).slice(0, maxLength))
     const work = async (): Promise<void> => {
       for (const action of actions) {
-        const outcome = await runLocally(pool, action)
+        const outcome = await runLocally(pool, action, application.warmUp)
         onStep({ writer, action }, outcome.kind)
         count(`race: ${outcome.kind}`)
         if (outcome.kind === 'error') assert.fail(`in a race: ${messageOf(outcome.error)}`)

@@ -12,6 +12,7 @@ export interface PreparedStatement<Parsed> {
 }
 
 interface Entry<Parsed> extends PreparedStatement<Parsed> {
+  readonly plainText: string
   readonly expiresMs: number
   useCount: number
   lastUsedMs: number
@@ -57,6 +58,13 @@ export class StatementCache<Parsed = unknown> {
     this.#isDirect = pid === this.#announcedPid()
   }
 
+  /** Whether the next `use` of the text gives a prepared statement. If not, this counts as a use. */
+  willPrepare(text: string): boolean {
+    if (!this.isEnabled || text.length > maxTextLength) return false
+    for (const { plainText } of this.#entries.values()) if (plainText === text) return true
+    return this.#recurs(text) && this.#evicted.length <= maxStatements
+  }
+
   /**
    * Counts a use of the text. Returns undefined if it should run unprepared.
    * @param key also names the types of the parameters, if the driver sends them.
@@ -71,11 +79,8 @@ export class StatementCache<Parsed = unknown> {
       // A pooler keeps its plan even if the client prepares the statement again.
       if (isFresh || !this.#isDirect) return entry
       this.#evict(key)
-    } else if (!this.#candidates.delete(key)) {
-      if (this.#candidates.size >= maxCandidates) this.#candidates.clear()
-      this.#candidates.add(key)
-      return undefined
-    }
+    } else if (!this.#recurs(text)) return undefined
+    this.#candidates.delete(text)
     return this.#evicted.length > maxStatements ? undefined : this.#add(key, text, nowMs)
   }
 
@@ -99,6 +104,13 @@ export class StatementCache<Parsed = unknown> {
     this.#evicted.length = 0
   }
 
+  #recurs(text: string): boolean {
+    if (this.#candidates.has(text)) return true
+    if (this.#candidates.size >= maxCandidates) this.#candidates.clear()
+    this.#candidates.add(text)
+    return false
+  }
+
   #add(key: string, plainText: string, nowMs: number): Entry<Parsed> {
     if (this.#entries.size >= maxStatements) {
       const [oldestKey] = [...this.#entries].reduce((a, b) =>
@@ -108,7 +120,8 @@ export class StatementCache<Parsed = unknown> {
     }
     const text = plainText + this.#comment
     const name = `settee_${hash('sha256', text).slice(0, 32)}`
-    const entry = { name, text, expiresMs: nowMs + maxAgeMs, useCount: 1, lastUsedMs: nowMs }
+    const expiresMs = nowMs + maxAgeMs
+    const entry = { name, text, plainText, expiresMs, useCount: 1, lastUsedMs: nowMs }
     this.#entries.set(key, entry)
     return entry
   }

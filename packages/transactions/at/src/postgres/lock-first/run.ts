@@ -54,21 +54,21 @@ export async function runLockFirst(
   // Planning the statement each time costs the server more than the ordinary path. The query that
   // reads the stamp also detects a pooler.
   if (client.preparedStatements?.isEnabled === false) await environment.readStamp?.()
-  if (client.preparedStatements?.isEnabled !== true) return undefined
+  if (client.preparedStatements?.isEnabled !== true || !plan.lookupColumns) return undefined
   if (values.length !== plan.keyed!.parameterCount) return undefined
   const table = await tables.byName(client, cachedReferenceOf(plan.relation))
   const undoTableSql = await undoTable.find(client)
   const statement = table && keyedStatementOf(environment, plan, table, undoTableSql!)
   const key = statement && readKey(statement, values)
   if (!table || !statement || !key) return undefined
+  if (!client.preparedStatements.willPrepare(statement.text)) return undefined
   if (plan.calls.length > 0) {
     const { effect, refusal } = await tables.routines.check(client, plan.calls)
     if (effect !== Effect.none || refusal !== undefined) return undefined
   }
   return environment.lockFirst!.run(environment, {
     xid,
-    // With literals, each execution has another plan.
-    plan: values.length > 0 ? plan : table,
+    plan,
     tableName: table.name,
     lockKeys: lockKeysOf([{ tableName: table.name, rows: [{ fields: [], lockTexts: [key] }] }]),
     statement: statement.description,
@@ -79,7 +79,7 @@ export async function runLockFirst(
           values: [...values, xid, String(branchId), ...key],
           rowMode: 'array',
           types: rawText,
-          prepare: plan.lookupColumns !== undefined,
+          prepare: true,
         })
         return result.rowCount === 0 ? undefined : restoreResult(plan, result)
       } catch (error) {

@@ -16,10 +16,15 @@ if (role === 'coordinator') {
   const { Pool } = await import('pg')
   const tx = createTx({ applicationId: 'bank', address: first })
   const pool = at(tx, new Pool({ connectionString: second }))
+  const { createDryRun } = await import('../../support/dry-run.ts')
+  const dryRun = createDryRun(tx)
+  const clear = 'UPDATE account SET money = 0, note = $1 WHERE id = $2'
   process.on('message', (id) => {
     void tx.run({ name: 'killed' }, async () => {
       process.send!(tx.currentXid()!)
-      await pool.query('UPDATE account SET money = 0, note = $1 WHERE id = $2', ['held back', id])
+      const client = await pool.connect()
+      await dryRun(() => client.query(clear, ['', id]))
+      await client.query(clear, ['held back', id])
       await new Promise(() => {})
     })
   })

@@ -52,11 +52,17 @@ async function dump(f: Fixture): Promise<unknown> {
   return (await f.plain.query(dumpSql)).rows
 }
 
-async function prepare(f: Fixture, text: string, value: unknown): Promise<void> {
+async function prepare(
+  f: Fixture,
+  text: string,
+  value: unknown,
+  step = 'lock first',
+): Promise<void> {
+  await f.warmUp(text, [value, 2])
   await f.tx.run({ name: 'prepare' }, async () => {
     for (let id = 2; id < 12; id++) await f.query(text, [value, id])
   })
-  assert.deepEqual(new Set(f.steps), new Set(['lock first']))
+  assert.deepEqual(new Set(f.steps), new Set([step]))
 }
 
 describe('lock first on a PostgreSQL table that has changed', () => {
@@ -81,6 +87,7 @@ describe('lock first on a PostgreSQL table that has changed', () => {
         )
         assert.deepEqual([f.steps, await dump(f)], [missed, earlier])
         if (!/ed column|type/.test(name)) return
+        await f.warmUp(text, [after, 20])
         await f.undo(() => f.query(text, [after, 20]))
         assert.deepEqual(f.steps, ['lock first'])
       })
@@ -110,7 +117,7 @@ describe('lock first on a PostgreSQL table that has changed', () => {
 
   test("the literal 'now' is evaluated at each execution", async (t) => {
     const f = await open(t, { schema })
-    await prepare(f, "UPDATE account SET money = $1, at = 'now' WHERE id = $2", 1)
+    await prepare(f, "UPDATE account SET money = $1, at = 'now' WHERE id = $2", 1, 'ordinary')
     assert.equal((await f.plain.query('SELECT DISTINCT at FROM account')).rowCount, 11)
   })
 })

@@ -11,6 +11,7 @@ import { createTx } from '@settee/tx'
 import { createTxServer } from '@settee/tx/internal/server'
 import pg from 'pg'
 import postgres from 'postgres'
+import { createDryRun } from '../../support/dry-run.ts'
 
 export const drivers = ['pg', 'postgres.js'] as const
 export const accounts = `CREATE TABLE account (id int PRIMARY KEY, money int CHECK (money >= 0), note text);
@@ -54,6 +55,16 @@ async function createFixture(t: TestContext, server: SharedServer, options: Opti
   onCleanUp(t, () => Promise.all([sql.end({ timeout: 0 }), ...pools.map((pool) => pool.end())]))
   const { tx, steps, afterNextLock } = openClient(t, address)
   at(tx, driver === 'pg' ? pools[0] : sql, atOptions)
+  const dryRun = createDryRun(tx)
+  const query = async (text: string, values: unknown[] = []) =>
+    driver === 'pg' ? pools[0]!.query(text, values) : sql.unsafe(text, values)
+  async function warmUp(text: string, values?: unknown[], pool = pools[0]!): Promise<void> {
+    if (driver !== 'pg') return dryRun(() => query(text, values))
+    // `pool.query` would close the connection after the error.
+    const client = await pool.connect()
+    await dryRun(() => client.query(text, values)).finally(() => client.release())
+  }
+  await warmUp(add, [1, 1])
   return {
     tx,
     steps,
@@ -66,9 +77,10 @@ async function createFixture(t: TestContext, server: SharedServer, options: Opti
     /** A second pool, which always takes the ordinary path. */
     ordinary: at(tx, pools[1]!, { lockFirst: false, lockWaitWithRowLocksMs: 30_000 }),
     /** Uses one connection. */
-    async query(this: void, text: string, values: unknown[] = []) {
-      return driver === 'pg' ? pools[0]!.query(text, values) : sql.unsafe(text, values)
-    },
+    query,
+    dryRun,
+    /** Lets the next execution of a statement lock first. `add` needs no call. */
+    warmUp,
     async money(id = 1): Promise<number | undefined> {
       return (await plain.query('SELECT money FROM account WHERE id = $1', [id])).rows[0]?.money
     },

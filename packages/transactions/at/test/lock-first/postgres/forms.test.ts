@@ -63,7 +63,7 @@ const keyed: readonly Case[] = [
     1,
   ],
   ['DELETE FROM account WHERE id = $1 RETURNING *', 1],
-  [`DELETE FROM other."Line" WHERE n = 9007199254740993 AND "Order" = '${uuid}'`],
+  ['DELETE FROM other."Line" WHERE n = 9007199254740993 AND "Order" = $1', uuid],
 ]
 
 const others: readonly Case[] = [
@@ -116,6 +116,7 @@ function observe(f: Fixture, [text, ...values]: Case, isOffered: boolean) {
 async function compare(f: Fixture, one: Case, steps = ['lock first']): Promise<void> {
   const expected = await observe(f, one, false)
   assert.deepEqual(f.steps, ['ordinary'])
+  await f.warmUp(one[0], one.slice(1))
   assert.deepEqual(await observe(f, one, true), expected)
   assert.deepEqual(f.steps, steps, one[0])
 }
@@ -130,6 +131,19 @@ describe('statements that lock first on PostgreSQL', () => {
       await compare(f, ['INSERT INTO tag VALUES ($1)', 'ab  '], missed)
     })
 
+    test(`${driver}: a statement locks first only when it recurs, and is then prepared`, async (t) => {
+      const f = await open(t, { driver })
+      await f.undo(async () => {
+        for (const money of [1, 2, 3, 1, 1])
+          await f.query(`UPDATE account SET money = ${money} WHERE id = $1`, [1])
+      })
+      assert.deepEqual(f.steps, ['ordinary', 'ordinary', 'ordinary', 'lock first', 'lock first'])
+      const result = await f.query(
+        "SELECT generic_plans + custom_plans AS runs FROM pg_prepared_statements WHERE statement ~ 'settee:changed'",
+      )
+      assert.deepEqual([...(result.rows ?? result)], [{ runs: '2' }])
+    })
+
     test(`${driver}: errors are those of the ordinary path`, async (t) => {
       const f = await open(t, { driver })
       for (const [text, ...values] of [
@@ -142,6 +156,7 @@ describe('statements that lock first on PostgreSQL', () => {
         const fail = () =>
           f.query(text, values).then(assert.fail, (error) => ({ ...error, text: error.message }))
         const expected = await f.tx.globalLock(fail)
+        await f.warmUp(text, values)
         assert.deepEqual(await f.undo(fail), expected)
         assert.deepEqual(f.steps, ['lock first', 'withdrawal'])
       }
@@ -180,9 +195,10 @@ describe('statements that lock first on PostgreSQL', () => {
 
   test('a tagged template of postgres.js locks first', async (t) => {
     const f = await open(t, { driver: 'postgres.js' })
-    const rows = await f.undo(
-      async () => f.sql`UPDATE account SET ${f.sql({ money: 5 })} WHERE id = ${1n} RETURNING money`,
-    )
+    const write = async () =>
+      f.sql`UPDATE account SET ${f.sql({ money: 5 })} WHERE id = ${1n} RETURNING money`
+    await f.dryRun(write)
+    const rows = await f.undo(write)
     assert.deepEqual([[...rows], f.steps, await f.money()], [[{ money: 5 }], ['lock first'], 100])
   })
 
@@ -195,6 +211,7 @@ describe('statements that lock first on PostgreSQL', () => {
   test('other statements take the ordinary path', async (t) => {
     const f = await open(t, { schema })
     for (const [text, ...values] of others) {
+      await f.warmUp(text, values)
       await f.undo(() => f.query(text, values))
       assert.deepEqual(f.steps, ['ordinary'], text)
     }
@@ -208,7 +225,12 @@ describe('statements that lock first on PostgreSQL', () => {
         INSERT INTO every VALUES (1, ${list(([, value]) => value!)}); INSERT INTO every VALUES (2)`,
     })
     await f.query("SET TimeZone = 'Asia/Kathmandu'; SET bytea_output = escape")
-    const set = list(([type, , other], i) => `c${i} = ${type === 'uuid' ? 'NULL' : other}`)
+    // A statement with a date in a literal is not prepared, so the new values are the defaults.
+    const defaults = list(
+      ([type, , other], i) => `ALTER c${i} SET DEFAULT (${type === 'uuid' ? 'NULL' : other})`,
+    )
+    await f.plain.query(`ALTER TABLE every ${defaults}`)
+    const set = list((_, i) => `c${i} = DEFAULT`)
     for (const id of [1, 2]) {
       await compare(f, [`UPDATE every SET ${set} WHERE id = $1`, id])
       await compare(f, ['DELETE FROM every WHERE id = $1', id])
@@ -247,7 +269,9 @@ describe('statements that lock first on PostgreSQL', () => {
 
   test('maxUndoLength holds', async (t) => {
     const f = await open(t, { maxUndoLength: 5000 })
-    const write = () => f.query('UPDATE account SET note = $1 WHERE id = 1', ['😀'.repeat(2000)])
+    const text = 'UPDATE account SET note = $1 WHERE id = 1'
+    const write = () => f.query(text, ['😀'.repeat(2000)])
+    await f.warmUp(text, [''])
     await assert.rejects(f.undo(write), { code: 'SETTEE_TX_UNSUPPORTED_SQL' })
     assert.deepEqual(f.steps, missed)
   })

@@ -1,6 +1,6 @@
 /** What other work can do between the registration of a branch and its statement. */
 import assert from 'node:assert/strict'
-import { describe, test } from 'node:test'
+import { describe, test, type TestContext } from 'node:test'
 import { retryOnLockConflict } from '@settee/at/postgres'
 import { until } from '@settee/test-support/until'
 import { runWithXid } from '@settee/tx'
@@ -19,34 +19,60 @@ describe('interleavings of lock first on PostgreSQL', () => {
   for (const [first, later] of [
     ['UPDATE account SET money = money + 1 WHERE id = 1', 'UPDATE account SET money = money - 1'],
     ['INSERT INTO account VALUES (1, 100)', remove],
+    [
+      'INSERT INTO account VALUES (99)',
+      'BEGIN; INSERT INTO account VALUES (99); DELETE FROM account WHERE id = 99; COMMIT',
+    ],
     [remove, 'UPDATE account SET money = 5'],
   ] as const) {
     test(`${first} registers again if a later branch has written first`, async (t) => {
       const f = await open(t)
+      await f.warmUp(first)
       f.afterNextLock(() => f.ordinary.query(later))
       await f.undo(() => f.query(first))
-      assert.equal(await f.money(), 100)
+      assert.deepEqual([await f.money(), await f.money(99)], [100, undefined])
       assert.deepEqual(f.steps, ['lock first', 'ordinary', 'withdrawal', 'ordinary'])
     })
   }
 
-  test("a later branch that commits after the statement's snapshot is not overtaken", async (t) => {
+  /** Runs the later statements after `first` has taken its snapshot, and rolls all of them back. */
+  async function overtake(t: TestContext, first: string, later: string[]): Promise<Fixture> {
     // A condition without columns is evaluated before the row is read. An operator is not a call.
     const f = await open(t, {
       schema: `${accounts}; CREATE FUNCTION pause(int) RETURNS bool STABLE SET lock_timeout = 0
           LANGUAGE sql AS 'SELECT pg_advisory_xact_lock($1) IS NOT NULL';
-        CREATE OPERATOR ### (rightarg = int, function = pause); SELECT pg_advisory_lock(1)`,
+        CREATE OPERATOR ### (rightarg = int, function = pause)`,
     })
+    await f.warmUp(first)
+    await f.plain.query('SELECT pg_advisory_lock(1)')
     const waiting = `SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'`
     await f.undo(async () => {
-      const first = f.query(`${add} AND (SELECT ### 1)`, [1, 1])
+      const running = f.query(first)
       await until(async () => (await f.plain.query(waiting)).rowCount)
-      await f.ordinary.query(add, [-1, 1])
+      for (const text of later) await f.ordinary.query(text)
       await f.plain.query('SELECT pg_advisory_unlock(1)')
-      await first
+      await running
     })
+    return f
+  }
+
+  test("a later branch that commits after the statement's snapshot is not overtaken", async (t) => {
+    const f = await overtake(
+      t,
+      'UPDATE account SET money = money + 1 WHERE id = 1 AND (SELECT ### 1)',
+      ['UPDATE account SET money = money - 1 WHERE id = 1'],
+    )
     assert.equal(await f.money(), 100)
     assert.deepEqual(f.steps, ['lock first', 'ordinary', 'withdrawal', 'ordinary'])
+  })
+
+  test('an INSERT is undone if later branches insert and delete its key after its snapshot', async (t) => {
+    const f = await overtake(t, 'INSERT INTO account VALUES (99, (SELECT ### 1)::int)', [
+      'INSERT INTO account VALUES (99, 5)',
+      'DELETE FROM account WHERE id = 99',
+    ])
+    assert.equal(await f.money(99), undefined)
+    assert.deepEqual(f.steps, ['lock first', 'ordinary', 'ordinary', 'withdrawal', 'ordinary'])
   })
 
   for (const driver of drivers) {
@@ -62,6 +88,7 @@ describe('interleavings of lock first on PostgreSQL', () => {
     ] as const) {
       test(`${driver}: a local transaction that holds the ${lock} can still commit`, async (t) => {
         const f = await open(t, { driver })
+        await f.warmUp(statement, [1, id])
         const xid = await f.tx.begin({ name: 'holder' })
         const client = await f.ordinary.connect()
         await runWithXid(xid, () => client.query(`BEGIN; ${holder}`))
@@ -96,6 +123,7 @@ describe('interleavings of lock first on PostgreSQL', () => {
 
   test('a statement that matches no row neither waits for a lock nor keeps one', async (t) => {
     const f = await open(t, { lockWaitMs: 0 })
+    await f.warmUp(`${add} AND false`, [1, 1])
     await lockInOtherTransaction(f, 1)
     await f.undo(async () => {
       for (const id of [1, 2])
@@ -107,6 +135,7 @@ describe('interleavings of lock first on PostgreSQL', () => {
 
   test('a withdrawal keeps the lock of an earlier branch', async (t) => {
     const f = await open(t, { lockWaitMs: 0 })
+    await f.warmUp(`${add} AND false`, [1, 1])
     await f.undo(async () => {
       for (const text of [add, add, `${add} AND false`]) await f.query(text, [1, 1])
       assert.deepEqual(f.steps, ['lock first', 'lock first', 'lock first', 'withdrawal'])

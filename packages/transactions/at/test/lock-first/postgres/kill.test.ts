@@ -104,6 +104,7 @@ describe('failures of lock first on PostgreSQL', () => {
           new pg.Pool({ connectionString: f.url }).on('error', () => {}),
         )
         onCleanUp(t, () => pool.end())
+        await f.warmUp(text, [1, id], pool)
         if (isWriting) f.afterNextLock(pause)
         const work = () => pool.query(text, [1, id]).then(pause)
         runs.push(isCommitted ? f.tx.run({ name: 'kept' }, work) : f.undo(work))
