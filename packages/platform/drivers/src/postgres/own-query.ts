@@ -48,6 +48,7 @@ function createInternalQueryClass(Query: PlainQueryClass): InternalQueryClass {
     readonly #resolve: (result: PgResult) => void
     readonly #reject: (error: unknown) => void
     #failure: { readonly error: unknown } | undefined
+    readonly #isPipeline: boolean
     #leadingCount: number
     #isReady = false
     #fields: PgField[] = []
@@ -64,6 +65,7 @@ function createInternalQueryClass(Query: PlainQueryClass): InternalQueryClass {
       this.name = config.name ?? ''
       this.text = config.text
       this.values = config.values ?? []
+      this.#isPipeline = config.leadingCount !== undefined
       this.#leadingCount = config.leadingCount ?? 0
       this.#isArray = config.rowMode === 'array'
       this.#host = host
@@ -80,10 +82,9 @@ function createInternalQueryClass(Query: PlainQueryClass): InternalQueryClass {
       this.#rows.push(this.#isArray ? fields : objectOf(this.#fields, fields))
     }
 
-    /** With several statements, the command tag of the last statement is kept. */
+    /** Keeps the tag of a pipeline's main statement, or else that of a text's last one. */
     override handleCommandComplete({ text }: { readonly text: string }): void {
-      this.#leadingCount--
-      this.#tag = text
+      if (this.#leadingCount-- === 0 || !this.#isPipeline) this.#tag = text
     }
 
     override handleError(error: unknown): void {

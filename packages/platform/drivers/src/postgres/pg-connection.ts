@@ -482,6 +482,7 @@ export class PgConnection implements InternalQueryHost {
       preparedStatements: pipeline.statements,
       query: (query) => inDriver(() => pipeline.run(query)),
       queryAfter: (leading, query) => inDriver(() => pipeline.run(query, leading)),
+      queryAtomically: (first, query, last) => inDriver(() => pipeline.run(query, first, last)),
       parse: (text) => this.#parse(text),
       getTransactionStatus: () => this.#status ?? null,
       isLost: () => this.isLost,

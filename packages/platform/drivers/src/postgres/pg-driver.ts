@@ -74,10 +74,14 @@ export interface PgClient extends PgSession {
   /** Runs `first` and then `query` in one round trip; absent if the driver cannot. */
   queryAfter?(first: LeadingStatement, query: PgQuery): Promise<PgResult>
   /**
-   * Runs the queries as one transaction in one round trip, and returns the last result. It is for
-   * drivers without {@link queryAfter}, which does the same outside of a transaction.
+   * Runs the queries as one transaction in one round trip, and returns the result of `query`.
+   * @param last must return no rows.
    */
-  queryAtomically?(queries: readonly PgQuery[]): Promise<PgResult>
+  queryAtomically?(
+    first: LeadingStatement & PgQuery,
+    query: PgQuery,
+    last?: PgQuery,
+  ): Promise<PgResult>
   /**
    * Makes the server parse a statement without running it. Only the sessions that the adapters
    * create have this method.

@@ -28,7 +28,7 @@ export function asClient(
   return {
     preparedStatements: root.options.prepare && socketKey ? runner.statements : undefined,
     query: (query) => inDriver(() => runner.run(query)),
-    queryAtomically: (queries) => inDriver(() => runner.runAtomically(queries)),
+    queryAtomically: (...queries) => inDriver(() => runner.runAtomically(...queries)),
     async parse(text) {
       await sendInternal(lease.sql.unsafe(text).describe())
     },

@@ -58,17 +58,18 @@ export class JsStatements {
   }
 
   /** Sends BEGIN, the queries and COMMIT together. A stale statement fails, and is evicted. */
-  async runAtomically(queries: readonly PgQuery[]): Promise<PgResult> {
+  async runAtomically(first: PgQuery, main: PgQuery, last?: PgQuery): Promise<PgResult> {
     this.#deallocateEvicted()
+    const queries = last ? [first, main, last] : [first, main]
     const all = [{ text: 'BEGIN' }, ...queries, { text: 'COMMIT' }].map((query: PgQuery) => {
       const prepared = query.prepare ? this.#use(query) : undefined
       return prepared ? this.#execute(query, prepared) : this.#send(query)
     })
     const [begin] = await Promise.allSettled(all)
-    // After a cancelled BEGIN the last query commits by itself, so only its outcome counts.
-    if (begin!.status === 'rejected') return all.at(-2)!
+    // After a cancelled BEGIN the main query commits by itself, so only its outcome counts.
+    if (begin!.status === 'rejected') return all[2]!
     try {
-      return (await Promise.all(all)).at(-2)!
+      return (await Promise.all(all))[2]!
     } catch (error) {
       if (mayBeStale(error)) this.statements.invalidate()
       throw error

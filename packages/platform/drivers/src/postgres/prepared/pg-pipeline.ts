@@ -70,15 +70,17 @@ export class PgPipeline {
     return this.#recoverableBinds > 0 && mayBeStale(error)
   }
 
-  /** Returns the result of `query`. */
-  run(query: PgQuery, leading?: LeadingStatement): Promise<PgResult> {
+  /** Returns the result of `query`. `trailing` needs `leading` and an idle connection. */
+  run(query: PgQuery, leading?: LeadingStatement, trailing?: PgQuery): Promise<PgResult> {
     const host = this.#host
     const status = host.getTransactionStatus()
     const { isEnabled, setting } = this.statements
     // The savepoint in an open transaction costs two more statements, so it is not the default.
     const mayPrepare = status === 'T' ? setting === true : status === 'I' && isEnabled
     if (leading === undefined && !(mayPrepare && query.prepare)) return host.run(query)
-    const queries = leading === undefined ? [query] : [leading, query]
+    const queries: (PgQuery | LeadingStatement)[] =
+      leading === undefined ? [query] : [leading, query]
+    if (trailing !== undefined) queries.push(trailing)
     const steps = this.#toSteps(queries)
     if (steps === undefined) {
       if (leading === undefined) return host.run(query)
@@ -113,7 +115,7 @@ export class PgPipeline {
 
   async #runPrepared(query: PgQuery, steps: Step[], isGuarded: boolean): Promise<PgResult> {
     const host = this.#host
-    this.#recoverableBinds = isGuarded ? 2 : steps.length
+    this.#recoverableBinds = isGuarded ? 2 : mainIndexOf(steps) + 1
     try {
       const result = await this.#send(query, steps, isGuarded)
       for (const { prepared } of steps)
@@ -142,16 +144,18 @@ export class PgPipeline {
       for (const { prepared } of steps) if (prepared) describe(messages, prepared)
       messages.push(releaseGuard)
     }
-    for (const step of steps) {
-      const { text, values, prepared } = step
+    const mainIndex = mainIndexOf(steps)
+    for (const [i, { text, values, prepared }] of steps.entries()) {
       if (prepared === undefined) messages.push(encodeParse('', text))
+      // Its description would replace that of the result.
+      else if (i > mainIndex) parse(messages, prepared)
       else if (!isGuarded) describe(messages, prepared)
       messages.push(encodeBind(prepared?.name ?? '', values))
-      if (prepared === undefined && step === steps.at(-1)) messages.push(describePortal)
+      if (prepared === undefined && i === mainIndex) messages.push(describePortal)
       messages.push(execute)
     }
     messages.push(sync)
-    const leadingCount = steps.length - 1 + (isGuarded ? 2 : 0)
+    const leadingCount = mainIndex + (isGuarded ? 2 : 0)
     const stream = this.#client.connection.stream as Writable
     return this.#host.run({ text: query.text, rowMode: query.rowMode, leadingCount }, () => {
       if (stream.writable) stream.write(Buffer.concat(messages))
@@ -159,8 +163,14 @@ export class PgPipeline {
   }
 }
 
-function describe(messages: Buffer[], { name, text, parsed }: PreparedStatement<Buffer>): void {
-  if (parsed !== undefined) messages.push(parsed)
+const mainIndexOf = (steps: readonly Step[]): number => Math.min(steps.length - 1, 1)
+
+function describe(messages: Buffer[], prepared: PreparedStatement<Buffer>): void {
+  parse(messages, prepared)
+  messages.push(prepared.parsed ?? encodeDescribe(prepared.name))
+}
+
+function parse(messages: Buffer[], { name, text, parsed }: PreparedStatement<Buffer>): void {
   // An attempt that failed may have left the statement. Closing a missing one is no error.
-  else messages.push(encodeClose(name), encodeParse(name, text), encodeDescribe(name))
+  if (parsed === undefined) messages.push(encodeClose(name), encodeParse(name, text))
 }

@@ -13,6 +13,7 @@ import type { AtEnvironment } from '../environment.ts'
 import { isDefiniteFailure } from '../definite-failure.ts'
 import { referenceOf, type WritePlan } from '../plan.ts'
 import { takeColumns } from '../record/image-rows.ts'
+import { buildInsertCheck } from './insert-check.ts'
 import { keyedStatementOf, readKey } from './keyed-statement.ts'
 import { firstImageName } from './statement.ts'
 
@@ -74,13 +75,16 @@ export async function runLockFirst(
     statement: statement.description,
     async run({ branchId }) {
       try {
-        const result = await queryWithSettings(client, {
+        const change: PgQuery = {
           text: statement.text,
           values: [...values, xid, String(branchId), ...key],
           rowMode: 'array',
           types: rawText,
           prepare: true,
-        })
+        }
+        const check =
+          plan.verb === 'INSERT' ? buildInsertCheck(undoTableSql!, { xid, branchId }) : undefined
+        const result = await client.queryAtomically!(settings, change, check)
         return result.rowCount === 0 ? undefined : restoreResult(plan, result)
       } catch (error) {
         const state = sqlState(error) ?? ''
@@ -93,10 +97,6 @@ export async function runLockFirst(
     isDefiniteFailure: (error) => isDefiniteFailure(client, error),
     fence: environment.fence,
   })
-}
-
-function queryWithSettings(client: PgClient, query: PgQuery): Promise<PgResult> {
-  return client.queryAfter?.(settings, query) ?? client.queryAtomically!([settings, query])
 }
 
 function restoreResult({ verb }: WritePlan, result: PgResult): PgResult {

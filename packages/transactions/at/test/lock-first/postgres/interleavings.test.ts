@@ -36,9 +36,15 @@ describe('interleavings of lock first on PostgreSQL', () => {
   }
 
   /** Runs the later statements after `first` has taken its snapshot, and rolls all of them back. */
-  async function overtake(t: TestContext, first: string, later: string[]): Promise<Fixture> {
+  async function overtake(
+    t: TestContext,
+    first: string,
+    later: string[],
+    driver?: (typeof drivers)[number],
+  ): Promise<Fixture> {
     // A condition without columns is evaluated before the row is read. An operator is not a call.
     const f = await open(t, {
+      driver,
       schema: `${accounts}; CREATE FUNCTION pause(int) RETURNS bool STABLE SET lock_timeout = 0
           LANGUAGE sql AS 'SELECT pg_advisory_xact_lock($1) IS NOT NULL';
         CREATE OPERATOR ### (rightarg = int, function = pause)`,
@@ -66,16 +72,18 @@ describe('interleavings of lock first on PostgreSQL', () => {
     assert.deepEqual(f.steps, ['lock first', 'ordinary', 'withdrawal', 'ordinary'])
   })
 
-  test('an INSERT is undone if later branches insert and delete its key after its snapshot', async (t) => {
-    const f = await overtake(t, 'INSERT INTO account VALUES (99, (SELECT ### 1)::int)', [
-      'INSERT INTO account VALUES (99, 5)',
-      'DELETE FROM account WHERE id = 99',
-    ])
-    assert.equal(await f.money(99), undefined)
-    assert.deepEqual(f.steps, ['lock first', 'ordinary', 'ordinary', 'withdrawal', 'ordinary'])
-  })
-
   for (const driver of drivers) {
+    test(`${driver}: an INSERT notices an INSERT and DELETE of its key after its snapshot`, async (t) => {
+      const f = await overtake(
+        t,
+        'INSERT INTO account VALUES (99, (SELECT ### 1)::int)',
+        ['INSERT INTO account VALUES (99, 5)', 'DELETE FROM account WHERE id = 99'],
+        driver,
+      )
+      assert.equal(await f.money(99), undefined)
+      assert.deepEqual(f.steps, ['lock first', 'ordinary', 'ordinary', 'withdrawal', 'ordinary'])
+    })
+
     for (const [lock, holder, statement, id, money] of [
       ['row', 'UPDATE account SET money = 5 WHERE id = 1', add, 1, 6],
       [
