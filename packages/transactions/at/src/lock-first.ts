@@ -82,6 +82,8 @@ export class LockFirst {
   /** The end of each pause, by lock keys. */
   readonly #pausedRows = new Map<string, number>()
   readonly #misses = new WeakMap<object, Misses>()
+  /** For each xid, the next attempts to fence the writes whose outcome is unknown. */
+  readonly #pendingFences = new Map<string, (() => Promise<unknown>)[]>()
 
   constructor(host: Host, clock: Clock) {
     this.#host = host
@@ -91,6 +93,16 @@ export class LockFirst {
   /** Whether this process commits the transaction, and its coordinator withdraws branches. */
   isOffered(xid: string): boolean {
     return this.#host.canWithdraw(xid)
+  }
+
+  /**
+   * Call it before a statement. If the database was down, the application may now be repeating a
+   * failed write, and can commit once the first attempt has its marker.
+   */
+  retryFences(xid: string): Promise<unknown> | undefined {
+    const attempts = this.#pendingFences.get(xid)
+    this.#pendingFences.delete(xid)
+    return attempts && Promise.all(attempts.map((attempt) => attempt()))
   }
 
   /**
@@ -153,8 +165,7 @@ export class LockFirst {
       if (write.isDefiniteFailure(error)) {
         release()
         await this.#withdraw(environment, branch)
-      } else if (await this.#fence(environment, write, branch)) release()
-      else noteCommit()
+      } else if (!(await this.#fence(environment, write, branch, release))) noteCommit()
       throw error
     }
     release()
@@ -166,17 +177,25 @@ export class LockFirst {
   }
 
   /**
-   * Whether the write can never commit. That needs the withdrawal too, because the commit of a
-   * branch would delete its marker.
+   * Releases the commit and returns true if the write can never commit. That needs the withdrawal
+   * too, because the commit of a branch would delete its marker.
    */
   async #fence(
     environment: WriteEnvironment,
     write: KeyedWrite<unknown>,
     branch: BranchKey,
+    release: () => void,
   ): Promise<boolean> {
-    return (
-      (await succeeds(runOutside(() => write.fence(branch)))) && this.#withdraw(environment, branch)
-    )
+    if (await succeeds(runOutside(() => write.fence(branch)))) {
+      const isWithdrawn = await this.#withdraw(environment, branch)
+      if (isWithdrawn) release()
+      return isWithdrawn
+    }
+    const pending = this.#pendingFences
+    const attempt = (): Promise<boolean> => this.#fence(environment, write, branch, release)
+    pending.set(branch.xid, [...(pending.get(branch.xid) ?? []), attempt])
+    for (const xid of pending.keys()) if (!this.isOffered(xid)) pending.delete(xid)
+    return false
   }
 
   /** A branch that stays has no undo log, and merely keeps its lock until the transaction ends. */

@@ -283,6 +283,7 @@ export class AtClient {
   ): Promise<Outcome<PgResult>> {
     await this.#checkNoOpenTransaction(xid)
     if (plan.kind === 'WRITE' && plan.keyed && this.#environment.lockFirst?.isOffered(xid)) {
+      await this.#environment.lockFirst.retryFences(xid)
       const { runLockFirst } = await loadEngine()
       const result = await runLockFirst(this.#environment, this.#driverSession, xid, plan, query)
       if (result !== undefined) return { result }

@@ -83,6 +83,7 @@ export class KeyedUpdates {
     const environment = this.#environment
     const { lockFirst, lookAhead, undoTable } = environment
     const { plan, table, key } = update
+    await lockFirst!.retryFences(context.xid)
     if (this.#checkedWith.get(table) !== context.state.changedSettings) return false
     // Unprepared, the compound statements cost the server more than the ordinary path.
     if (!this.#session.batcher!.prepared.isAvailable(update.sql.lock)) return false

@@ -150,6 +150,14 @@ async function startWire(t: TestContext, port: number) {
   const idle = Buffer.from('Z\0\0\0\u0005I')
   let wanted: { text: string; resolve: (write: HeldWrite) => void } | undefined
   const held = new Map<object, Buffer[]>()
+  let replacement: readonly [string, Buffer] | undefined
+  function edit(bytes: Buffer): Buffer {
+    if (replacement === undefined || !bytes.includes(replacement[0])) return bytes
+    const [text, other] = replacement
+    const start = bytes.indexOf(text)
+    replacement = undefined
+    return Buffer.concat([bytes.subarray(0, start), other, bytes.subarray(start + text.length)])
+  }
   const relay = await startRelay(t, port, {
     endDelayMs: Infinity,
     onConnection({ client, target }) {
@@ -168,14 +176,17 @@ async function startWire(t: TestContext, port: number) {
         setImmediate(wanted.resolve, { disconnect: () => client.destroy(), deliver })
         wanted = undefined
       }
-      return held.get(client)?.push(bytes) ? undefined : bytes
+      return held.get(client)?.push(bytes) ? undefined : edit(bytes)
     },
     filterResponse(bytes, { client }) {
-      return held.has(client) ? undefined : bytes
+      return held.has(client) ? undefined : edit(bytes)
     },
   })
   return {
     port: relay.port,
+    /** Replaces the next occurrence of an ASCII text, in either direction. */
+    replace: (text: string, other: Buffer): void => void (replacement = [text, other]),
+    hasReplaced: () => replacement === undefined,
     /** Holds back the next statement that has this parameter. */
     hold: (text: string) => new Promise<HeldWrite>((resolve) => (wanted = { text, resolve })),
   }

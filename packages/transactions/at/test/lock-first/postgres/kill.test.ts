@@ -14,12 +14,26 @@ const program = `${import.meta.dirname}/application-process.ts`
 const clear = 'UPDATE account SET money = 0, note = $1 WHERE id = $2'
 
 /** The application ignores the failure of the statement on row 1, and commits. */
-function runWithFault(f: Fixture, fault: (write: HeldWrite) => unknown): Promise<void> {
+function runWithFault(
+  f: Fixture,
+  fault: (write: HeldWrite) => unknown,
+  repeats = false,
+): Promise<void> {
   return f.tx.run({ name: 'careless' }, async () => {
     for (let id = 2; id < 9; id++) await f.query(clear, ['', id])
     const held = f.wire.hold('held back').then(fault)
     await Promise.all([held, assert.rejects(f.query(clear, ['held back', 1]))])
+    if (repeats) await f.query(clear, ['repeated', 1])
   })
+}
+
+const refuseFirstMarker = `CREATE SEQUENCE attempt;
+  ALTER TABLE undo_log ADD CHECK (log_status = 0 OR nextval('attempt') > 1)`
+
+function encodeError(state: string): Buffer {
+  const message = Buffer.from(`E\0\0\0\0SFATAL\0C${state}\0Minterrupted\0\0`)
+  message.writeInt32BE(message.length - 1, 1)
+  return message
 }
 
 function waitForCleanUp({ plain }: Fixture): Promise<unknown> {
@@ -43,7 +57,7 @@ describe('failures of lock first on PostgreSQL', () => {
 
     test(`${driver}: a write whose response is lost rolls the transaction back`, async (t) => {
       const f = await open(t, { driver })
-      const run = runWithFault(f, (write) => write.deliver().then(write.disconnect))
+      const run = runWithFault(f, (write) => write.deliver().then(write.disconnect), true)
       await assert.rejects(run, { code: 'SETTEE_TX_ROLLED_BACK' })
       await waitForCleanUp(f)
       assert.deepEqual([await f.money(1), await f.money(2)], [100, 100])
@@ -52,8 +66,7 @@ describe('failures of lock first on PostgreSQL', () => {
 
   test('without a marker the transaction rolls back, and the late statement writes nothing', async (t) => {
     const f = await open(t)
-    await f.plain.query(`CREATE SEQUENCE attempt;
-      ALTER TABLE undo_log ADD CHECK (log_status = 0 OR nextval('attempt') > 1)`)
+    await f.plain.query(refuseFirstMarker)
     let late: HeldWrite
     const run = runWithFault(f, (write) => (late = write).disconnect())
     await assert.rejects(run, { code: 'SETTEE_TX_ROLLED_BACK' })
@@ -61,6 +74,40 @@ describe('failures of lock first on PostgreSQL', () => {
     await late!.deliver()
     assert.deepEqual([await f.money(1), await f.money(2)], [100, 100])
   })
+
+  test('a repeated statement commits, although the first attempt got its marker late', async (t) => {
+    const f = await open(t)
+    await f.plain.query(refuseFirstMarker)
+    let late: HeldWrite
+    await runWithFault(f, (write) => (late = write).disconnect(), true)
+    await waitForCleanUp(f)
+    await late!.deliver()
+    const { rows } = await f.plain.query('SELECT note FROM account WHERE id = 1')
+    assert.deepEqual(rows, [{ note: 'repeated' }])
+  })
+
+  test('postgres.js: a statement whose BEGIN fails is written once, and is undone', async (t) => {
+    const f = await open(t, { driver: 'postgres.js' })
+    await f.undo(async () => {
+      for (let id = 2; id < 5; id++) await f.query(add, [1, id])
+      // A cancel request cannot be timed to hit the BEGIN, and a syntax error has the same effect.
+      f.wire.replace('BEGIN\0', Buffer.from('BEGAN\0'))
+      await f.query(add, [1, 1])
+      assert.deepEqual([await f.money(), f.wire.hasReplaced()], [101, true])
+    })
+    assert.equal(await f.money(), 100)
+  })
+
+  for (const state of ['08006', '57P01']) {
+    test(`postgres.js: a statement is not repeated after ${state} in response to its COMMIT`, async (t) => {
+      const f = await open(t, { driver: 'postgres.js' })
+      await f.undo(async () => {
+        f.wire.replace('C\0\0\0\u000BCOMMIT\0', encodeError(state))
+        await assert.rejects(f.query(add, [1, 1]), { code: state })
+      })
+      assert.deepEqual([f.steps, await f.money()], [['lock first'], 100])
+    })
+  }
 
   test('a killed application leaves no change, whenever its statement arrives', async (t) => {
     const f = await open(t)
