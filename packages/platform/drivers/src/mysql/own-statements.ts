@@ -104,7 +104,11 @@ export abstract class InternalSession implements ApplicationSession {
     if (handshake === undefined) return
     const hostname = await this.#identifyServer(handshake)
     if (hostname === undefined && !allowsProxy) return
-    this.batcher = new StatementBatcher(this, this.multiStatements)
+    // Joined statements need the watchdog, which cannot find its session behind a proxy.
+    this.batcher = new StatementBatcher(
+      this,
+      hostname === undefined ? undefined : this.multiStatements,
+    )
     if (hostname === undefined) return
     this.#watchBatch = createBatchWatchdog({
       readProgress: () => (this.#batchResults ? this.multiStatements!.receivedBytes : undefined),

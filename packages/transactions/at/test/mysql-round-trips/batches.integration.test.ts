@@ -153,19 +153,27 @@ test('execute() does not leave a prepared statement for each row', async (t) => 
   assert.equal(closed.Value, '8')
 })
 
-test('a proxy with its own connection ids gets plain statements', async (t) => {
-  let isHandshake = true
-  const { warmUp } = await open(t, {
-    filterResponse(bytes) {
-      if (isHandshake) bytes.writeUInt32LE(1_000_000, bytes.indexOf(0, 5) + 1)
-      isHandshake = false
-      return bytes
-    },
-    at: { lockFirst: true },
+for (const preparedStatements of ['auto', true] as const) {
+  test(`a proxy with its own connection ids gets no batches with preparedStatements ${preparedStatements}`, async (t) => {
+    let isHandshake = true
+    const { client, warmUp, rollBack, money } = await open(t, {
+      filterResponse(bytes) {
+        if (isHandshake) bytes.writeUInt32LE(1_000_000, bytes.indexOf(0, 5) + 1)
+        isHandshake = false
+        return bytes
+      },
+      at: { lockFirst: true, preparedStatements },
+    })
+    const requests = await warmUp()
+    const isForced = preparedStatements === true
+    // MariaDB then locks first, with three statements.
+    const trips = isForced && isMariadb ? 3 : unbatchedTrips
+    assert.deepEqual([requests.length, isPrepared(requests)], [trips, isForced])
+    assert.doesNotMatch(requests.join(), /\n;/)
+    await rollBack(() => client.query(pay, [1, 1]))
+    assert.equal(await money(), 100)
   })
-  const requests = await warmUp()
-  assert.deepEqual([requests.length, isPrepared(requests)], [unbatchedTrips, false])
-})
+}
 
 test('a proxy that refuses PREPARE and COM_SET_OPTION fails no statement', async (t) => {
   const { filters, warmUp } = await open(t)
