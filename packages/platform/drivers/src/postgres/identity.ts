@@ -35,7 +35,7 @@ export function createPostgresIdentity(
     async readFacts(connection: PgSession) {
       const row = await queryRow(connection, factsSql)
       const [oid, login = '', instance = '', now, place = '', isInRecovery, maySeeId, pid] = row
-      connection.preparedStatements?.setBackendPid(Number(pid))
+      connection.preparedStatements?.policy.setBackendPid(Number(pid))
       if (system?.instance !== instance && maySeeId === 't')
         system = { instance, id: (await queryRow(connection, systemIdSql))[0]! }
       const id = system?.instance === instance ? system.id : ''

@@ -17,6 +17,7 @@ import {
   branchXid,
   callWithContext,
   currentContext,
+  preparePolicyOf,
   type RequestContext,
 } from '@settee/kit/internal'
 import {
@@ -86,7 +87,8 @@ export class PooledConflict {
 }
 
 /** Returns the mode of the database that a client connects to. */
-export type EnvironmentOf = ((client: PgClientLike) => PgMode) & SeesOutsideWrites
+export type EnvironmentOf = ((client: PgClientLike) => PgMode) &
+  SeesOutsideWrites & { readonly preparedStatements?: boolean | 'auto' | undefined }
 
 /** The outcome of a query that AT mode has handled. */
 type Outcome = Handled | { readonly error: unknown }
@@ -103,6 +105,8 @@ export function interceptClient(client: PgClientLike, environmentOf: Environment
   if (interceptions.has(client)) return
   const Query = queryClassOf(client)
   if (Query === undefined) return refuseInGlobalTransactions(client as never)
+  // A barrier may use the client before any global transaction does.
+  preparePolicyOf(client).setting = environmentOf.preparedStatements ?? 'auto'
   const interception = new PgConnection(client as never, Query, environmentOf)
   interceptions.set(client, interception)
 }

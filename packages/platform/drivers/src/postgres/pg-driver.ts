@@ -2,6 +2,7 @@
  * The members of the `pg` driver that AT mode uses, as structural types: `pg` belongs to the
  * application and is not a dependency of this package.
  */
+import type { PreparePolicy } from '@settee/kit/internal'
 
 export interface PgField {
   readonly name: string
@@ -47,9 +48,8 @@ export interface PgQuery {
 
 /** The prepared statements of a connection (prepared/statement-cache.ts). */
 export interface PreparedStatements {
-  setting: boolean | 'auto'
+  readonly policy: PreparePolicy
   readonly isEnabled: boolean
-  setBackendPid(pid: number): void
   willPrepare(text: string): boolean
 }
 

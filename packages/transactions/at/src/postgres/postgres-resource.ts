@@ -93,7 +93,7 @@ export function createPostgresResource<Pool extends PgPool>(
 ): { pool: AtPool<Pool>; resource: Resource } {
   const { pool } = options
   const { environment, resource } = openPostgresDatabase(options, pool)
-  interceptPool(pool, fixedEnvironment(environment))
+  interceptPool(pool, fixedEnvironment(environment, options))
   return { pool: addTransaction(environment, pool), resource }
 }
 
@@ -119,7 +119,7 @@ export function createPostgresClientResource<Client extends PgClientLike>(
   options: PostgresOptions & { readonly client: Client },
 ): { client: Client; resource: Resource } {
   const { environment, resource } = openClientResource(options, () => options.client)
-  interceptClient(options.client, fixedEnvironment(environment))
+  interceptClient(options.client, fixedEnvironment(environment, options))
   return { client: options.client, resource }
 }
 
@@ -154,11 +154,18 @@ export function createPostgresDriver<Module extends PgModuleLike>(
     environmentOf(client)
     logins.get(loginOf(client))!.client = client
   }
-  return wrapModule(options.module, Object.assign(environmentOf, { outsideWrites }), onLogin)
+  const settings = { outsideWrites, preparedStatements: options.preparedStatements }
+  return wrapModule(options.module, Object.assign(environmentOf, settings), onLogin)
 }
 
-function fixedEnvironment(environment: AtEnvironment): () => AtEnvironment {
-  return Object.assign(() => environment, { outsideWrites: environment.outsideWrites })
+function fixedEnvironment(
+  environment: AtEnvironment,
+  { preparedStatements }: PostgresOptions,
+): () => AtEnvironment {
+  return Object.assign(() => environment, {
+    outsideWrites: environment.outsideWrites,
+    preparedStatements,
+  })
 }
 
 /** Puts the database of a postgres.js `sql` function under global transactions. */
@@ -223,7 +230,7 @@ function openResource(
     roles: new Roles(undoTable, clock, ttlMs),
     undoTable,
     openClient(session) {
-      if (session.preparedStatements) session.preparedStatements.setting = prepares
+      if (session.preparedStatements) session.preparedStatements.policy.setting = prepares
       const readStamp = () => identity.stampOf(session, session.socketKey ?? session)
       return new AtClient({ ...environment, readStamp }, session)
     },

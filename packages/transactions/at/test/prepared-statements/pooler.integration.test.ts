@@ -6,6 +6,8 @@ import { startPooler } from '@settee/test-support/pooler'
 import { shareTestPostgres, type TestPostgres } from '@settee/test-support/postgres'
 import { barrier, postgresBarrierDdl } from '@settee/tx'
 import pg from 'pg'
+import { createPostgresResource } from '../../src/postgres/postgres-resource.ts'
+import { MemoryCoordinator } from '../support/coordinator.ts'
 import { createFixture } from '../support/postgres/fixture.ts'
 import { drivers, openService, urlOf } from './postgres-service.ts'
 
@@ -73,20 +75,35 @@ for (const driver of drivers) {
   }
 }
 
-for (const isPooled of [false, true]) {
-  test(`a barrier ${isPooled ? 'prepares nothing behind a pooler' : 'prepares its claim'}, and runs each key once`, async (t) => {
+for (const [name, isPooled, preparedStatements, count] of [
+  ['prepares its claim', false, undefined, 1],
+  ['prepares nothing behind a pooler', true, undefined, 0],
+  ['follows preparedStatements: false', false, false, 0],
+  ['follows preparedStatements: true', true, true, 1],
+] as const) {
+  test(`a barrier ${name}, and runs each key once`, async (t) => {
     const { address, plain } = await createFixture(server, postgresBarrierDdl() + schema)
     const direct = urlOf(address)
     const url = isPooled ? await startPooler(t, direct, 'pool_mode = transaction') : direct
     const pool = new pg.Pool({ connectionString: url, max: 1 })
     t.after(() => pool.end())
+    if (preparedStatements !== undefined) {
+      const port = new MemoryCoordinator()
+      const { resource } = createPostgresResource({
+        pool,
+        port,
+        preparedStatements,
+        respectGlobalLocks: false,
+      })
+      t.after(() => resource.close?.())
+    }
     const once = barrier(pool)
     const add = (i: number) => once(`key ${i}`, { sql: update, values: [1, 1] })
     for (let i = 0; i < 40; i++) {
       assert.deepEqual([await add(i), await add(i)], [true, false])
       if (i % 20 !== 15) continue
       const { rowCount } = await pool.query('SELECT FROM pg_prepared_statements')
-      assert.equal(rowCount, isPooled ? 0 : 1)
+      assert.equal(rowCount, count)
       await pool.query('DISCARD ALL')
     }
     assert.deepEqual((await plain.query('SELECT v FROM t WHERE id = 1')).rows, [{ v: 40 }])

@@ -4,9 +4,10 @@
  *
  *     → Parse Bind Execute (the claim)  Parse Bind Describe Execute (the statement)  Sync
  *
- * A busy connection prepares the claim, unless it leads to a pooler. The statement is never
+ * A busy connection prepares the claim, if its policy allows that. The statement is never
  * prepared, because its parameters would keep their types after a migration.
  */
+import { preparePolicyOf } from '@settee/kit/internal'
 import type { SqlStatement } from './rule.ts'
 import { hasCode } from './table.ts'
 
@@ -41,7 +42,6 @@ interface PgQuery {
 /** The members of a JavaScript Client of pg 8. Other clients, such as a sharded one, lack them. */
 interface PgClient {
   readonly connection?: Partial<PgConnection>
-  readonly processID?: number | null
   readonly pipeline?: boolean
   readonly constructor: { readonly Query?: new (config: object) => PgQuery }
   query(query: PgQuery | string): unknown
@@ -69,11 +69,13 @@ interface ClaimStatement {
 
 const claimStatements = new WeakMap<PgClient, ClaimStatement>()
 
-/** A pooler announces a process id of its own. */
-async function isDirect(client: PgClient): Promise<boolean> {
-  const pid = Number(client.processID ?? 0)
-  const result = await client.query(`SELECT 1 WHERE pg_catalog.pg_backend_pid() = ${pid}`)
-  return (result as { readonly rowCount: number }).rowCount === 1
+async function mayPrepare(client: PgClient): Promise<boolean> {
+  const policy = preparePolicyOf(client)
+  if (policy.setting === 'auto' && policy.isDirect === undefined) {
+    const result = await client.query('SELECT pg_catalog.pg_backend_pid() AS pid')
+    policy.setBackendPid(Number((result as { rows: { pid?: unknown }[] }).rows[0]?.pid))
+  }
+  return policy.isEnabled
 }
 
 /**
@@ -94,7 +96,7 @@ export async function claimAndRun(
   query.refusalToIntercept = intercepted
   const statement = claimStatements.get(client) ?? { useCount: 0, name: '', isParsed: false }
   claimStatements.set(client, statement)
-  if (++statement.useCount === claimsBeforePreparing && (await isDirect(client)))
+  if (++statement.useCount === claimsBeforePreparing && (await mayPrepare(client)))
     statement.name = 'settee_barrier_claim'
   const progress = sendClaimFirst(query, statement, claim)
   try {

@@ -29,7 +29,7 @@ export class JsStatements {
   #savepointsLeft: number | undefined
 
   constructor(root: JsRoot, socketKey: { readonly pid?: unknown }, send: Send) {
-    this.statements = caches.get(socketKey) ?? new StatementCache(() => socketKey.pid)
+    this.statements = caches.get(socketKey) ?? new StatementCache(socketKey)
     caches.set(socketKey, this.statements)
     this.#root = root
     this.#send = send
@@ -78,7 +78,7 @@ export class JsStatements {
 
   /** DEALLOCATE fails for a missing statement, and a pooler does not translate its name. */
   #deallocateEvicted(): void {
-    if (this.#savepointsLeft !== undefined || !this.statements.isDirect) return
+    if (this.#savepointsLeft !== undefined || !this.statements.policy.isDirect) return
     for (const { parsed } of this.statements.takeEvicted()) {
       if (parsed) this.#send({ text: `DEALLOCATE "${parsed.statement.name}"` }).catch(ignoreError)
     }

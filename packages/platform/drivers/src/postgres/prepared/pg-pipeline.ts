@@ -53,7 +53,7 @@ export class PgPipeline {
   #recoverableBinds = 0
 
   constructor(client: DriverClient, Query: PlainQueryClass, host: PipelineHost) {
-    this.statements = new StatementCache(() => client.processID)
+    this.statements = new StatementCache(client)
     this.#client = client
     this.#Query = Query
     this.#host = host
@@ -74,7 +74,7 @@ export class PgPipeline {
   run(query: PgQuery, leading?: LeadingStatement, trailing?: PgQuery): Promise<PgResult> {
     const host = this.#host
     const status = host.getTransactionStatus()
-    const { isEnabled, setting } = this.statements
+    const { isEnabled, setting } = this.statements.policy
     // The savepoint in an open transaction costs two more statements, so it is not the default.
     const mayPrepare = status === 'T' ? setting === true : status === 'I' && isEnabled
     if (leading === undefined && !(mayPrepare && query.prepare)) return host.run(query)

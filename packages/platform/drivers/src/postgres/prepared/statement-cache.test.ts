@@ -5,9 +5,9 @@ import { StatementCache } from './statement-cache.ts'
 
 function createCache(backendPid: number) {
   const clock = createManualClock()
-  const cache = new StatementCache(() => 1, clock)
-  cache.setting = true
-  cache.setBackendPid(backendPid)
+  const cache = new StatementCache({ pid: 1 }, clock)
+  cache.policy.setting = true
+  cache.policy.setBackendPid(backendPid)
   assert.equal(cache.use('a'), undefined)
   return { cache, clock, first: cache.use('a')! }
 }

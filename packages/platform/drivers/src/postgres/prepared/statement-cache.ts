@@ -1,6 +1,6 @@
 /** Decides which internal statements are prepared on one connection, and for how long. */
 import { hash, randomUUID } from 'node:crypto'
-import { systemClock, type Clock } from '@settee/kit/internal'
+import { preparePolicyOf, systemClock, type Clock, type PreparePolicy } from '@settee/kit/internal'
 import { sqlState } from '../pg-driver.ts'
 
 export interface PreparedStatement<Parsed> {
@@ -27,35 +27,21 @@ const maxAgeMs = 30_000
 const maxUseCount = 1000
 
 export class StatementCache<Parsed = unknown> {
-  /** The option `preparedStatements`. */
-  setting: boolean | 'auto' = false
-  readonly #announcedPid: () => unknown
+  readonly policy: PreparePolicy
   readonly #clock: Clock
   readonly #entries = new Map<string, Entry<Parsed>>()
   /** The statements that have run once. Those with inlined values rarely run again. */
   readonly #candidates = new Set<string>()
   readonly #evicted: Entry<Parsed>[] = []
-  #isDirect = false
   #comment = ''
 
-  /** @param announcedPid returns the process id of the connection's BackendKeyData. */
-  constructor(announcedPid: () => unknown, clock: Clock = systemClock) {
-    this.#announcedPid = announcedPid
+  constructor(connection: object, clock: Clock = systemClock) {
+    this.policy = preparePolicyOf(connection)
     this.#clock = clock
   }
 
   get isEnabled(): boolean {
-    return this.setting === 'auto' ? this.#isDirect : this.setting
-  }
-
-  /** Whether the connection is known to have a server process of its own. */
-  get isDirect(): boolean {
-    return this.#isDirect
-  }
-
-  /** Takes `pg_backend_pid()`. A pooler announces an id of its own, to route cancel requests. */
-  setBackendPid(pid: number): void {
-    this.#isDirect = pid === this.#announcedPid()
+    return this.policy.isEnabled
   }
 
   /** Whether the next `use` of the text gives a prepared statement. If not, this counts as a use. */
@@ -77,7 +63,7 @@ export class StatementCache<Parsed = unknown> {
       entry.lastUsedMs = nowMs
       const isFresh = ++entry.useCount <= maxUseCount && nowMs < entry.expiresMs
       // A pooler keeps its plan even if the client prepares the statement again.
-      if (isFresh || !this.#isDirect) return entry
+      if (isFresh || !this.policy.isDirect) return entry
       this.#evict(key)
     } else if (!this.#recurs(text)) return undefined
     this.#candidates.delete(text)
@@ -94,7 +80,7 @@ export class StatementCache<Parsed = unknown> {
     for (const key of this.#entries.keys()) this.#evict(key)
     this.#candidates.clear()
     // PgBouncer shares statements by their text, so only a new text is parsed again.
-    if (!this.#isDirect) this.#comment = `\n/* ${randomUUID()} */`
+    if (!this.policy.isDirect) this.#comment = `\n/* ${randomUUID()} */`
   }
 
   /** Forgets all statements, because the server has dropped them. */
