@@ -10,6 +10,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, globSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { findMysqld, mysqlFolder, startMysql } from '@settee/databases/mysql'
+import { installPgbouncer } from '@settee/databases/pgbouncer'
 import { rootDirectory } from './tool.ts'
 
 /** Debian packages, each with its purpose. */
@@ -48,6 +49,7 @@ const statuses = [
   checkGo(),
   ...projects.map(installProject),
   await installMysql(),
+  installPooler(),
   ...runInstallers(),
 ]
 process.exitCode = statuses.find((status) => status !== 0) ?? 0
@@ -139,6 +141,16 @@ async function installMysql(): Promise<number> {
   }
   console.log(`MySQL starts: ${findMysqld()}`)
   return 0
+}
+
+function installPooler(): number {
+  try {
+    installPgbouncer()
+    return 0
+  } catch (error) {
+    console.log(`missing: PgBouncer 1.21 or later. ${(error as Error).message}`)
+    return 1
+  }
 }
 
 /** Runs the installers of the deployment tools and of the interop programs. They use micromamba. */

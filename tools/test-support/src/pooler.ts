@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
+import { findPgbouncer } from '@settee/databases/pgbouncer'
 import pg from 'pg'
 import { createTemporaryFolder } from './folder.ts'
 import type { Owner } from './owner.ts'
@@ -28,7 +29,8 @@ export async function startPooler(
   chmodSync(path, 0o755)
   // It refuses to run as root.
   const user = process.getuid!() === 0 ? ['-u', 'nobody'] : []
-  const pooler = startProcess(owner, '/usr/sbin/pgbouncer', [...user, file], { stdio: 'ignore' })
+  const [command, ...args] = findPgbouncer()
+  const pooler = startProcess(owner, command, [...args, ...user, file], { stdio: 'ignore' })
   await once(pooler.child, 'spawn')
   await until(() => canConnect(url.href))
   return url.href

@@ -1,7 +1,7 @@
 /** AT mode behind PgBouncer in transaction mode, which gives each transaction another session. */
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { after, before, test } from 'node:test'
+import { hasRecentPgbouncer } from '@settee/databases/pgbouncer'
 import { startPooler } from '@settee/test-support/pooler'
 import { shareTestPostgres, type TestPostgres } from '@settee/test-support/postgres'
 import { barrier, postgresBarrierDdl } from '@settee/tx'
@@ -13,6 +13,7 @@ import { drivers, openService, urlOf } from './postgres-service.ts'
 
 let server: TestPostgres
 before(async () => {
+  assert.ok(hasRecentPgbouncer(), 'PgBouncer 1.21 is missing: run npm run setup:integration')
   server = await shareTestPostgres()
 })
 after(() => server.stop())
@@ -20,9 +21,6 @@ after(() => server.stop())
 const schema =
   'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0), (3, 0)'
 const update = 'UPDATE t SET v = v + $1 WHERE id = $2'
-
-const version = execFileSync('/usr/sbin/pgbouncer', ['-V'], { encoding: 'utf8' })
-const canKeepStatements = !/^PgBouncer 1\.(?:1\d|20)\./.test(version)
 
 /** [the option, PgBouncer's max_prepared_statements] */
 const cases = [
@@ -33,45 +31,38 @@ const cases = [
 
 for (const driver of drivers) {
   for (const [preparedStatements, max] of cases) {
-    const skip = max > 0 && !canKeepStatements && 'needs PgBouncer 1.21'
-    test(
-      `${driver}: preparedStatements ${preparedStatements} with a pooler that keeps ${max} statements`,
-      { skip },
-      async (t) => {
-        const { address, plain } = await createFixture(server, schema)
-        const limit = canKeepStatements ? `max_prepared_statements = ${max}` : ''
-        const settings = `pool_mode = transaction\ndefault_pool_size = 2\nserver_round_robin = 1\n${limit}`
-        const url = await startPooler(t, urlOf(address), settings)
-        const service = openService(t, driver, url, { max: 3, preparedStatements })
-        const add = (amount: number) =>
-          Promise.all(
-            [1, 2, 3].map(async (id) => {
-              const { xid } = await service.coordinator.run(async () => {
-                for (let i = 0; i < 3; i++) {
-                  await service.query(update, [amount, id])
-                  await service.transaction(async (query) => {
-                    await query('SELECT 1')
-                    await query(update, [amount, id])
-                  })
-                }
-              })
-              await service.coordinator.commit(xid)
-            }),
-          )
-        await add(1)
-        const names = await service.transaction((query) =>
-          query('SELECT name FROM pg_prepared_statements'),
+    test(`${driver}: preparedStatements ${preparedStatements} with a pooler that keeps ${max} statements`, async (t) => {
+      const { address, plain } = await createFixture(server, schema)
+      const limit = `max_prepared_statements = ${max}`
+      const settings = `pool_mode = transaction\ndefault_pool_size = 2\nserver_round_robin = 1\n${limit}`
+      const url = await startPooler(t, urlOf(address), settings)
+      const service = openService(t, driver, url, { max: 3, preparedStatements })
+      const add = (amount: number) =>
+        Promise.all(
+          [1, 2, 3].map(async (id) => {
+            const { xid } = await service.coordinator.run(async () => {
+              for (let i = 0; i < 3; i++) {
+                await service.query(update, [amount, id])
+                await service.transaction(async (query) => {
+                  await query('SELECT 1')
+                  await query(update, [amount, id])
+                })
+              }
+            })
+            await service.coordinator.commit(xid)
+          }),
         )
-        if (preparedStatements === 'auto') assert.deepEqual(names, [])
-        if (max > 0) assert.notDeepEqual(names, [])
-        await plain.query('ALTER TABLE t ALTER v TYPE bigint')
-        await add(1e10)
-        await service.undo(() => service.query(update, [1, 1]))
-        assert.deepEqual((await plain.query('SELECT DISTINCT v FROM t')).rows, [
-          { v: '60000000006' },
-        ])
-      },
-    )
+      await add(1)
+      const names = await service.transaction((query) =>
+        query('SELECT name FROM pg_prepared_statements'),
+      )
+      if (preparedStatements === 'auto') assert.deepEqual(names, [])
+      if (max > 0) assert.notDeepEqual(names, [])
+      await plain.query('ALTER TABLE t ALTER v TYPE bigint')
+      await add(1e10)
+      await service.undo(() => service.query(update, [1, 1]))
+      assert.deepEqual((await plain.query('SELECT DISTINCT v FROM t')).rows, [{ v: '60000000006' }])
+    })
   }
 }
 
