@@ -186,16 +186,16 @@ export class LockFirst {
     branch: BranchKey,
     release: () => void,
   ): Promise<boolean> {
-    if (await succeeds(runOutside(() => write.fence(branch)))) {
-      const isWithdrawn = await this.#withdraw(environment, branch)
-      if (isWithdrawn) release()
-      return isWithdrawn
-    }
+    const marking = succeeds(runOutside(() => write.fence(branch)))
+    // The driver may report the error to the application before this attempt ends.
+    const retry = async (): Promise<boolean> =>
+      (await marking) || this.#fence(environment, write, branch, release)
     const pending = this.#pendingFences
-    const attempt = (): Promise<boolean> => this.#fence(environment, write, branch, release)
-    pending.set(branch.xid, [...(pending.get(branch.xid) ?? []), attempt])
+    pending.set(branch.xid, [...(pending.get(branch.xid) ?? []), retry])
     for (const xid of pending.keys()) if (!this.isOffered(xid)) pending.delete(xid)
-    return false
+    const isFenced = (await marking) && (await this.#withdraw(environment, branch))
+    if (isFenced) release()
+    return isFenced
   }
 
   /** A branch that stays has no undo log, and merely keeps its lock until the transaction ends. */

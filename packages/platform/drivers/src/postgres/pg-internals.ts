@@ -60,8 +60,6 @@ export interface DriverConnection extends EventEmitter {
 
 export interface DriverClient extends EventEmitter {
   readonly connection: DriverConnection
-  /** From the server's BackendKeyData. */
-  readonly processID?: number | null
   /**
    * The password, or a function that returns it. The driver replaces a function with its first
    * result.

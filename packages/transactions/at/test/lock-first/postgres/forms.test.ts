@@ -33,7 +33,7 @@ type Case = readonly [text: string, ...values: unknown[]]
 
 const keyed: readonly Case[] = [
   [add, 5, 1],
-  ['UPDATE account a SET (money, note) = ($2, DEFAULT) WHERE $1 = a.id RETURNING *, id * 2', 1, 3],
+  ['UPDATE account a SET money = $2, note = DEFAULT WHERE $1 = a.id RETURNING *, id * 2', 1, 3],
   ['/* é */ UPDATE ONLY account SET money = abs(-1) -- x\nWHERE id = 2 AND money > 0 -- y\n;'],
   // Prisma, Drizzle, Knex, TypeORM and Sequelize
   [
@@ -67,6 +67,7 @@ const keyed: readonly Case[] = [
 ]
 
 const others: readonly Case[] = [
+  ['UPDATE account SET (money, note) = (1, DEFAULT) WHERE id = 1'],
   ['UPDATE account SET money = 1 WHERE id = 1 OR id = 2'],
   ['UPDATE account SET money = 1 WHERE id IN (1, 2)'],
   ['UPDATE account SET money = 1 WHERE id NOT IN (1)'],
@@ -217,25 +218,30 @@ describe('statements that lock first on PostgreSQL', () => {
     }
   })
 
-  test('the log of every type equals that of the ordinary path', async (t) => {
-    const covered = types.filter(([type, value]) => !/\[]|BC|294276/.test(type + value))
-    const list = (format: (sample: string[], i: number) => string) => covered.map(format).join()
-    const f = await open(t, {
-      schema: `${userTypesSql} CREATE TABLE every (id int PRIMARY KEY, ${list(([type], i) => `c${i} ${type}`)});
+  // One statement for all types would be too long to be prepared.
+  for (const half of [0, 1]) {
+    test(`the log of every type equals that of the ordinary path, part ${half + 1}`, async (t) => {
+      const covered = types.filter(
+        ([type, value], i) => i % 2 === half && !/\[]|BC|294276/.test(type + value),
+      )
+      const list = (format: (sample: string[], i: number) => string) => covered.map(format).join()
+      const f = await open(t, {
+        schema: `${userTypesSql} CREATE TABLE every (id int PRIMARY KEY, ${list(([type], i) => `c${i} ${type}`)});
         INSERT INTO every VALUES (1, ${list(([, value]) => value!)}); INSERT INTO every VALUES (2)`,
+      })
+      await f.query("SET TimeZone = 'Asia/Kathmandu'; SET bytea_output = escape")
+      // A statement with a date in a literal is not prepared, so the new values are the defaults.
+      const defaults = list(
+        ([type, , other], i) => `ALTER c${i} SET DEFAULT (${type === 'uuid' ? 'NULL' : other})`,
+      )
+      await f.plain.query(`ALTER TABLE every ${defaults}`)
+      const set = list((_, i) => `c${i} = DEFAULT`)
+      for (const id of [1, 2]) {
+        await compare(f, [`UPDATE every SET ${set} WHERE id = $1`, id])
+        await compare(f, ['DELETE FROM every WHERE id = $1', id])
+      }
     })
-    await f.query("SET TimeZone = 'Asia/Kathmandu'; SET bytea_output = escape")
-    // A statement with a date in a literal is not prepared, so the new values are the defaults.
-    const defaults = list(
-      ([type, , other], i) => `ALTER c${i} SET DEFAULT (${type === 'uuid' ? 'NULL' : other})`,
-    )
-    await f.plain.query(`ALTER TABLE every ${defaults}`)
-    const set = list((_, i) => `c${i} = DEFAULT`)
-    for (const id of [1, 2]) {
-      await compare(f, [`UPDATE every SET ${set} WHERE id = $1`, id])
-      await compare(f, ['DELETE FROM every WHERE id = $1', id])
-    }
-  })
+  }
 
   test('the log of random values equals that of the ordinary path', async (t) => {
     const f = await open(t, {
