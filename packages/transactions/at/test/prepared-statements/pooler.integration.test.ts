@@ -70,7 +70,7 @@ for (const [name, isPooled, preparedStatements, count] of [
   ['prepares its claim', false, undefined, 1],
   ['prepares nothing behind a pooler', true, undefined, 0],
   ['follows preparedStatements: false', false, false, 0],
-  ['follows preparedStatements: true', true, true, 1],
+  ['prepares nothing behind a pooler with preparedStatements: true', true, true, 0],
 ] as const) {
   test(`a barrier ${name}, and runs each key once`, async (t) => {
     const { address, plain } = await createFixture(server, postgresBarrierDdl() + schema)

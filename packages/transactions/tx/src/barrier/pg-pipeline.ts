@@ -69,13 +69,15 @@ interface ClaimStatement {
 
 const claimStatements = new WeakMap<PgClient, ClaimStatement>()
 
+/** Never behind a pooler: after a DISCARD ALL, PgBouncer would end the connection at the next claim. */
 async function mayPrepare(client: PgClient): Promise<boolean> {
   const policy = preparePolicyOf(client)
-  if (policy.setting === 'auto' && policy.isDirect === undefined) {
+  if (policy.setting === false) return false
+  if (policy.isDirect === undefined) {
     const result = await client.query('SELECT pg_catalog.pg_backend_pid() AS pid')
     policy.setBackendPid(Number((result as { rows: { pid?: unknown }[] }).rows[0]?.pid))
   }
-  return policy.isEnabled
+  return policy.isDirect === true
 }
 
 /**
