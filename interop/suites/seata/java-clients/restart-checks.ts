@@ -33,11 +33,14 @@ export async function checkRestart(group: CheckGroup, cluster: TestCluster): Pro
 }
 
 /** A client that connects meanwhile is refused, as it would be without the tap. */
-async function killAndRestart({ coordinator, tap }: TestCluster): Promise<void> {
+async function killAndRestart({ client, coordinator, tap }: TestCluster): Promise<void> {
   await tap.stopAccepting()
   await coordinator.kill()
   await coordinator.restart()
   await tap.resumeAccepting()
+  // A refused attempt of Java's timer first logs, and then empties the list of coordinators until
+  // the next attempt. A request that succeeds in between would not show that the client is back.
+  await client.session('timers').request('awaitTimers')
 }
 
 async function checkContinuation(

@@ -1,10 +1,16 @@
 package settee.interop;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.lang.reflect.Field;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutorService;
 import org.apache.seata.core.context.RootContext;
 import org.apache.seata.core.model.GlobalStatus;
 import org.apache.seata.core.model.TransactionManager;
+import org.apache.seata.core.rpc.netty.AbstractNettyRemoting;
+import org.apache.seata.core.rpc.netty.RmNettyRemotingClient;
+import org.apache.seata.core.rpc.netty.TmNettyRemotingClient;
 import org.apache.seata.discovery.registry.RegistryFactory;
 import org.apache.seata.discovery.registry.RegistryService;
 import org.apache.seata.tm.TransactionManagerHolder;
@@ -37,6 +43,7 @@ final class GlobalOperations {
       var nodes = registry.aliveLookup(SeataClient.GROUP).stream();
       return Map.of("addresses", nodes.map(one -> one.getHostString() + ":" + one.getPort()).toList());
     });
+    control.on("awaitTimers", request -> awaitTimers());
     // Past the retries and checks of GlobalTransaction: exactly one request.
     control.on("commitOnce", request -> status(manager().commit(request.get("xid").asText())));
     control.on("rollbackOnce", request -> status(manager().rollback(request.get("xid").asText())));
@@ -59,6 +66,16 @@ final class GlobalOperations {
       RootContext.unbind();
     }
     return status(transaction.getLocalStatus());
+  }
+
+  /** Waits for the reconnect attempts that are running. Each client has one timer thread. */
+  private static Object awaitTimers() throws Exception {
+    Field timer = AbstractNettyRemoting.class.getDeclaredField("timerExecutor");
+    timer.setAccessible(true);
+    for (Object client : List.of(TmNettyRemotingClient.getInstance(), RmNettyRemotingClient.getInstance())) {
+      ((ExecutorService) timer.get(client)).submit(() -> {}).get();
+    }
+    return null;
   }
 
   private static TransactionManager manager() {
