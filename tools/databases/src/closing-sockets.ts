@@ -14,20 +14,29 @@ export interface SocketWatch {
   finish(): Promise<void>
 }
 
+/** The open sockets and the port of each watch. */
+const watches = new Map<Set<Socket>, number>()
+
+/** All watches share these listeners, because Node warns about more than ten on a socket. */
+function onSocket(message: unknown): void {
+  const { socket } = message as { socket: Socket }
+  socket.once('connect', () => {
+    for (const [sockets, port] of watches) if (socket.remotePort === port) sockets.add(socket)
+    socket.once('close', () => {
+      for (const sockets of watches.keys()) sockets.delete(socket)
+    })
+  })
+}
+
 /** Watches the sockets that this process opens to `port` from now on. */
 export function watchSockets(port: number): SocketWatch {
   const sockets = new Set<Socket>()
-  function add(message: unknown): void {
-    const { socket } = message as { socket: Socket }
-    socket.once('connect', () => {
-      if (socket.remotePort === port)
-        sockets.add(socket.once('close', () => sockets.delete(socket)))
-    })
-  }
-  subscribe('net.client.socket', add)
+  if (watches.size === 0) subscribe('net.client.socket', onSocket)
+  watches.set(sockets, port)
   return {
     async finish() {
-      unsubscribe('net.client.socket', add)
+      watches.delete(sockets)
+      if (watches.size === 0) unsubscribe('net.client.socket', onSocket)
       // pg ends its socket in the callback of its last write.
       await setImmediate()
       const closing = [...sockets].filter((socket) => socket.writableEnded)
