@@ -13,6 +13,7 @@ import { isReserved, openCopySession, openEngine } from '@settee/cluster/interna
 import { reserveJournal, writeCut } from '@settee/cluster/internal/backup'
 import { locateJournals } from '@settee/cluster/internal/partitions'
 import { blockSchema, insertLog, markRestoredQueue } from '@settee/mq/internal/backup'
+import { dropReservedXids } from '@settee/tx/internal/backup'
 import { serverError } from '../errors.ts'
 import { inPartition } from './database-snapshot.ts'
 import { readJournalCut } from './format.ts'
@@ -113,7 +114,8 @@ async function writeDatabase(
   { partition, url, secret }: Target,
   queuePlace: QueuePlace,
 ): Promise<void> {
-  const cut = markRestoredQueue(await readJournalCut(file, { partition }), queuePlace !== 'none')
+  const cut = dropReservedXids(await readJournalCut(file, { partition }))
+  markRestoredQueue(cut, queuePlace !== 'none')
   const includesQueue = queuePlace === 'database'
   await using session = await openCopySession(url)
   const replaceRows = await prepareRowsInDatabase(file, session.tables, partition)

@@ -19,6 +19,7 @@ import { nodeFiles } from '@settee/journal/internal'
 import { writeFileJournalGroup } from '@settee/journal/internal/backup'
 import { several } from '@settee/kit/internal'
 import { hasRecordedQueue, markRestoredQueue } from '@settee/mq/internal/backup'
+import { dropReservedXids } from '@settee/tx/internal/backup'
 import { serverError } from '../errors.ts'
 import { restoreArchive } from './archive-files.ts'
 import { checkFile, type CheckOptions, type Summary } from './check.ts'
@@ -100,9 +101,11 @@ async function restoreWithQueueInFolder(plan: Plan, dir: string): Promise<void> 
     if (targets.length > 1) await reserve(targets[0]!)
     const { hasQueue } = summary
     if (engineKind === 'database') await writeDatabases(file, targets, hasQueue ? 'folder' : 'none')
-    else if (engineKind === 'raft')
-      await writeRaftCut(dir, url, secret, markRestoredQueue(await readJournalCut(file), hasQueue))
-    else await writeFileJournalGroup(join(dir, 'journal'), await readJournalCut(file))
+    else {
+      const cut = dropReservedXids(await readJournalCut(file))
+      if (engineKind === 'folder') await writeFileJournalGroup(join(dir, 'journal'), cut)
+      else await writeRaftCut(dir, url, secret, markRestoredQueue(cut, hasQueue))
+    }
   }
   await folder.finish()
 }

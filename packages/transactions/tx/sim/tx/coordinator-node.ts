@@ -20,6 +20,7 @@ import type {
 import {
   FrameType,
   BranchStatus,
+  GlobalStatus,
   MessageType,
   ResultCode,
   type RequestMessage,
@@ -365,7 +366,9 @@ export class CoordinatorNode {
     if (queue.nowMs >= (monitor.reserved.get(xid) ?? 0)) return
     const known = state.transactions.get(xid) ?? state.endOf(xid)
     const isPending = answer.msg.includes('SETTEE_') || this.shell!.begins.isBeginning(xid)
-    const isHonoured = known ? known.ending?.by !== 'timeout' : isPending
+    const isOpen =
+      answer.type === MessageType.GlobalStatusResult && answer.globalStatus === GlobalStatus.Begin
+    const isHonoured = known ? known.ending?.by !== 'timeout' : isPending || isOpen
     monitor.check(isHonoured, 'a reserved xid counts as begun', answer.msg, xid)
   }
 

@@ -12,7 +12,13 @@ import { CarryOffer, maxCarriedBytes, maxCarriedCount } from '../protocol/carrie
 import type { CarriedBranch } from '../protocol/carried.ts'
 import type { GlobalBeginResponse } from '../protocol/index.ts'
 import { readCarryOffer } from '../protocol/offers.ts'
-import { commitOrExplain, isGone, readStatus, rollBackByXid } from './by-xid.ts'
+import {
+  commitOrExplain,
+  isGone,
+  readStatus,
+  rollBackByXid,
+  type TransactionStatus,
+} from './by-xid.ts'
 import { checkOutsideCallersTry } from './callers-try.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
 import type { BranchRegistration } from './resource.ts'
@@ -87,13 +93,17 @@ export class HeldBranches {
     const { manager, resources } = this.#ports
     const xid = this.#xid
     if (this.#branches.length === 0) return commitOrExplain(manager, xid, false)
+    let status: TransactionStatus['status']
     try {
       return await manager.commitCarrying(xid, this.#branches, this.#ports.link)
     } catch (error) {
       if (!isGone(error)) throw error
+      status = await this.#readStatus()
+      // A leader whose clock is behind could still begin a reserved xid, and commit no branches.
+      if (status === 'unknown') throw error
     }
     // If the transaction is decided, the plain commit below only asks for the outcome.
-    const branches = (await this.#isActive()) ? this.#branches : []
+    const branches = status === 'active' ? this.#branches : []
     try {
       for (const { registration } of branches) await resources.registerBranch(registration)
     } catch (refusal) {
@@ -132,10 +142,10 @@ export class HeldBranches {
     return link.isReady ? resources.findPosition(registration, applicationData) : undefined
   }
 
-  async #isActive(): Promise<boolean> {
+  async #readStatus(): Promise<TransactionStatus['status']> {
     const xid = this.#xid
     try {
-      return (await readStatus(this.#ports.manager, xid)).status === 'active'
+      return (await readStatus(this.#ports.manager, xid)).status
     } catch (cause) {
       const message = `the outcome of ${xid} is unknown: ${messageOf(cause)}; check its status before you repeat the work`
       throw txError('SETTEE_TX_OUTCOME_UNKNOWN', message, { cause, details: { xid } })

@@ -43,6 +43,7 @@ const samples: readonly Command[] = [
   },
   { kind: 'commit', xid, now },
   { kind: 'withdrawBranch', xid, branchId: id, now },
+  { kind: 'dropReservations', now },
   { kind: 'beginReserved', xid, name: 'pay [订单]', now },
   {
     kind: 'reserve',

@@ -23,6 +23,7 @@
  *     16 reserve        address firstId(8) count(4) name timeoutMs(4) application group
  *                       callerHash returnedId(8)
  *     17 beginReserved  xid name
+ *     18 dropReservations
  *
  * A text is length(4) and UTF-8. Never reuse a code: later releases read these records.
  */
@@ -51,6 +52,7 @@ const Code = {
   withdrawBranch: 15,
   reserve: 16,
   beginReserved: 17,
+  dropReservations: 18,
 } as const
 
 const lastBranchType = 4
@@ -66,6 +68,10 @@ export function encodeCommand(command: Command, writer: ByteWriter): void {
   }
   if (command.kind === 'skipTime') return writer.i64(command.skippedMs)
   if (command.kind === 'reserve') return encodeReserve(command, writer)
+  if (command.kind !== 'dropReservations') encodeOnTransaction(command, writer)
+}
+
+function encodeOnTransaction(command: Extract<Command, { xid: string }>, writer: ByteWriter): void {
   writeText(writer, command.xid)
   switch (command.kind) {
     case 'begin':
@@ -135,6 +141,11 @@ export function decodeCommand(reader: ByteReader): Command {
   return command
 }
 
+/** Reads the start that all records share. */
+export function peekRecord(reader: ByteReader): { isReservation: boolean; now: number } {
+  return { isReservation: reader.u8() === Code.reserve, now: readSafeInteger(reader) }
+}
+
 function decodeFields(reader: ByteReader): Command {
   const code = reader.u8()
   const now = readSafeInteger(reader)
@@ -143,6 +154,7 @@ function decodeFields(reader: ByteReader): Command {
   }
   if (code === Code.skipTime) return { kind: 'skipTime', skippedMs: readSafeInteger(reader), now }
   if (code === Code.reserve) return decodeReserve(reader, now)
+  if (code === Code.dropReservations) return { kind: 'dropReservations', now }
   return decodeOnTransaction(reader, code, now)
 }
 

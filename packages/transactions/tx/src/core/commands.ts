@@ -34,6 +34,11 @@ export interface ReserveCommand extends Timed {
   readonly returnedId: number
 }
 
+/** Makes all reserved xids that have not begun unknown. Only a restore writes it. */
+interface DropReservationsCommand extends Timed {
+  readonly kind: 'dropReservations'
+}
+
 export interface BeginReservedCommand extends OnTransaction {
   readonly kind: 'beginReserved'
   /** The reserved name followed by a business key, or ''. */
@@ -170,6 +175,7 @@ export interface EraseCommand extends Timed {
 export type Command =
   | BeginCommand
   | ReserveCommand
+  | DropReservationsCommand
   | BeginReservedCommand
   | RegisterBranchCommand
   | ReportBranchCommand

@@ -20,7 +20,7 @@ import type { LockConflict, Refusal } from './refusal.ts'
 import { findRepairRefusal, repairBranch } from './repair.ts'
 import { describeLockConflict, findRegistrationRefusal, registerBranch } from './registration.ts'
 import { globalReport, findReportRefusal, reportBranch } from './reports.ts'
-import { beginAndCommit, beginReserved, reserve } from './reserved-begin.ts'
+import { beginAndCommit, beginReserved, dropReservations, reserve } from './reserved-begin.ts'
 import type { CommandResult } from './result.ts'
 import { skipTime } from './skip-time.ts'
 import type { CoordinatorState } from './state.ts'
@@ -34,6 +34,8 @@ export function applyCommand(state: CoordinatorState, command: Command): Command
       return begin(state, command)
     case 'reserve':
       return reserve(state, command)
+    case 'dropReservations':
+      return dropReservations(state)
     case 'beginReserved':
       return beginReserved(state, command)
     case 'registerBranch':

@@ -25,6 +25,11 @@ export function reserve(state: CoordinatorState, command: ReserveCommand): Comma
   return answered(GlobalStatus.Begin)
 }
 
+export function dropReservations(state: CoordinatorState): CommandResult {
+  state.reservations.blocks = []
+  return answered(GlobalStatus.Finished)
+}
+
 /** Idempotent. A transaction that is past its timeout is rolled back at once. */
 export function beginReserved(
   state: CoordinatorState,

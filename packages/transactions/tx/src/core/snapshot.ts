@@ -123,6 +123,11 @@ export function restoreSnapshot(state: CoordinatorState, bytes: Uint8Array): voi
   }
 }
 
+/** Reads only the first line. */
+export function hasReservations(snapshot: Uint8Array): boolean {
+  return (readLines(snapshot).next().value as HeadLine | undefined)?.reservations !== undefined
+}
+
 function readBlocks(bytes: Uint8Array, sizes: readonly number[] = []): Uint8Array[] {
   let end = bytes.length - sizes.reduce((sum, size) => sum + size, 0)
   if (bytes[end - 1] !== newline && sizes.length > 0) throw truncatedError()

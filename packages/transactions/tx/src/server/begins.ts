@@ -111,11 +111,17 @@ export class Begins {
   findReserved(xid: string): Reservation | undefined {
     const { state, now } = this.#options
     const block = state.reservations.findUnused(xid)
-    // A recovered state may be a backup, after which the transaction has begun and committed. So an
-    // expired xid of that state is unknown, not rolled back.
+    // A recovered state may have lost the records in which the transaction began and committed. So
+    // an expired xid of that state is unknown, not rolled back.
     return block && block.firstId <= this.recoveredId && hasExpired(block, now())
       ? undefined
       : block
+  }
+
+  /** Whether an earlier leader has reserved this xid, and it can still begin. */
+  isRecovered(xid: string): boolean {
+    const block = this.findReserved(xid)
+    return block !== undefined && block.firstId <= this.recoveredId
   }
 
   /** Whether a command that is proposed now follows the begin of this reserved xid. */

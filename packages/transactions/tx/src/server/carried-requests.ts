@@ -66,8 +66,9 @@ export function findPosition(
   if (shell.schedule.lanes.shortageOf(branch) !== undefined) return undefined
   const unused = { branchId: 0, lockWaitedMs: 0, now: shell.now() }
   const refusal = findRefusal(shell.state, { kind: 'registerBranch', ...branch, ...unused })
-  if (refusal !== null) return undefined
-  const transaction = shell.state.transactions.get(xid)!
+  const transaction = shell.state.transactions.get(xid)
+  // A reserved xid has no refusal, even if it can no longer begin.
+  if (refusal !== null || transaction === undefined) return undefined
   const granted = grants.get(transaction) ?? new Set()
   if (granted.size === maxCarriedCount) return undefined
   grants.set(transaction, granted.add(describeGrant(rights, branch)))

@@ -1,8 +1,9 @@
 /** Reserved xids, with the real client and coordinator. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { createMemoryJournal } from '@settee/journal/internal'
+import { createFileJournal, createMemoryJournal } from '@settee/journal/internal'
 import { withBusinessKey } from '@settee/kit/internal'
+import { createTemporaryFolder } from '@settee/test-support/folder'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import {
@@ -14,6 +15,7 @@ import {
 import { createTx } from '../client/tx.ts'
 import { hasExpired } from '../core/reservations.ts'
 import { skipTime } from '../core/skip-time.ts'
+import { markXid } from '../protocol/carried.ts'
 import { BranchType, MessageType } from '../protocol/index.ts'
 import { beginNotice, reservationUseMs } from '../protocol/reservation.ts'
 import type { TxServerOptions } from '../server.ts'
@@ -134,6 +136,32 @@ test('an xid that nobody has named within its timeout is rolled back', async (t)
   assert.equal(await client.commit(late[0]!), 'TimeoutRollbacked')
   await assert.rejects(stock.branch(late[1]!, 'item:1'))
   for (const xid of late) assert.equal(await client.statusOf(xid), 'TimeoutRollbacked')
+})
+
+/** Restarts a coordinator that has reserved two xids with a timeout of 1 s. */
+async function startRecovered(t: TestContext) {
+  const dir = createTemporaryFolder(t)
+  const earlier = await start(t, { journal: createFileJournal({ dir }) })
+  const xids = (await earlier.client.reserve(2, 1000)) as [string, string]
+  await cleanUpAll(earlier.cleanUps)
+  const carryPolicy = { isEnabled: () => true, trustsAnonymous: () => true }
+  return { xids, ...(await start(t, { journal: createFileJournal({ dir }), carryPolicy })) }
+}
+
+test('a status query gives a recovered xid no outcome, because its commit may be lost', async (t) => {
+  const { xids, client, stock, pass } = await startRecovered(t)
+  for (const xid of xids) assert.equal(await client.statusOf(xid), 'Begin')
+  assert.equal(await stock.statusOf(xids[0]), 'Finished')
+  assert.equal(await client.commit(xids[1]), 'Committed')
+  await pass(reservationUseMs + 1001)
+  for (const asker of [client, stock]) assert.equal(await asker.statusOf(xids[0]), 'Finished')
+})
+
+test('a message gets no position in a recovered xid that has expired', async (t) => {
+  const { xids, stock, pass } = await startRecovered(t)
+  await pass(reservationUseMs + 1001)
+  const joining = stock.branch(markXid(xids[0]), '', { branchType: BranchType.TCC })
+  await assert.rejects(joining, /register this branch/)
 })
 
 test('the time that a new leader skips does not renew the reservations of a backup', async (t) => {

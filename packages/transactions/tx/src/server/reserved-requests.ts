@@ -4,6 +4,7 @@
  *     the owner's notice    its record rides with the next flush
  *     the owner's commit    begins and commits in one record
  *     a registration        follows the begin in the same flush
+ *     a status query        begins no recovered xid, whose timeout could undo a lost commit
  *     any other request     is served when the begin has been applied
  */
 import type { SetteeError } from '@settee/kit/internal'
@@ -12,6 +13,7 @@ import { answered } from '../core/result.ts'
 import { unmarkXid } from '../protocol/carried.ts'
 import { MessageType, type GlobalStatusRequest, type RequestMessage } from '../protocol/index.ts'
 import { beginNotice } from '../protocol/reservation.ts'
+import { GlobalStatus } from '../protocol/status.ts'
 import { maxNameLength } from '../protocol/transaction-name.ts'
 import type { ClientRights } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
@@ -22,20 +24,21 @@ interface Client {
   readonly rights: ClientRights
 }
 
-/**
- * Returns the reserved xid that must begin before the request is served, if any.
- * @param isManager whether the connection is that of a transaction manager.
- */
+/** How the connection has registered. */
+type Role = typeof MessageType.RegisterTM | typeof MessageType.RegisterRM | undefined
+
+/** Returns the reserved xid that must begin before the request is served, if any. */
 export function findXidToBegin(
   shell: CoordinatorShell,
   client: Client,
   message: RequestMessage,
-  isManager: boolean,
+  role: Role,
 ): string | undefined {
-  if (!('xid' in message) || !needsBegin(message, isManager)) return undefined
+  if (!('xid' in message) || !needsBegin(message, role)) return undefined
   const xid = unmarkXid(message.xid) ?? message.xid
   const block = shell.begins.findReserved(xid)
   if (block === undefined) return undefined
+  if (message.type === MessageType.GlobalStatus && shell.begins.isRecovered(xid)) return undefined
   const isOwnCommit = message.type === MessageType.GlobalCommit && owns(client, block)
   return isOwnCommit && !hasExpired(block, shell.now()) ? undefined : xid
 }
@@ -44,10 +47,10 @@ export function findXidToBegin(
  * A resource manager reports, and asks for a status, only if it has a branch. If the xid has not
  * begun, a restore has lost that branch, and it must become an orphan.
  */
-function needsBegin(message: RequestMessage, isManager: boolean): boolean {
+function needsBegin(message: RequestMessage, role: Role): boolean {
   switch (message.type) {
     case MessageType.GlobalStatus:
-      return isManager && !message.extraData.startsWith(beginNotice)
+      return role === MessageType.RegisterTM && !message.extraData.startsWith(beginNotice)
     case MessageType.BranchRegister:
     case MessageType.GlobalCommit:
     case MessageType.GlobalRollback:
@@ -56,6 +59,12 @@ function needsBegin(message: RequestMessage, isManager: boolean): boolean {
     default:
       return false
   }
+}
+
+/** Only a transaction manager sees a recovered xid as open; see {@link needsBegin}. */
+export function findStatus(shell: CoordinatorShell, xid: string, role: Role): GlobalStatus {
+  const isOpen = role === MessageType.RegisterTM && shell.begins.isRecovered(xid)
+  return isOpen ? GlobalStatus.Begin : shell.statusOf(xid)
 }
 
 /** Begins `xid`, and calls `proceed` as soon as `message` may be served. */

@@ -73,7 +73,7 @@ import { ClientRights, findDenial } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
 import { buildFailureResponse } from './failures.ts'
 import type { FormerIds } from './former-ids.ts'
-import { acceptNotice, beginBefore, findXidToBegin } from './reserved-requests.ts'
+import { acceptNotice, beginBefore, findStatus, findXidToBegin } from './reserved-requests.ts'
 import type { Reply } from './settle-waiters.ts'
 
 /**
@@ -204,8 +204,7 @@ export class Session implements Channel {
   /** Serves a request of a client that has registered. */
   handle(message: RequestMessage, respond: Respond): void {
     if (this.upstream?.forward(message, respond) === true) return
-    const isManager = this.#identity?.type === MessageType.RegisterTM
-    const xid = findXidToBegin(this.#shell, this, message, isManager)
+    const xid = findXidToBegin(this.#shell, this, message, this.#identity?.type)
     if (xid === undefined) return this.#serve(message, respond)
     beginBefore(this.#shell, xid, message, (error) =>
       error === undefined ? this.#serve(message, respond) : this.fail(message.type, error, respond),
@@ -270,7 +269,7 @@ export class Session implements Channel {
     if (message.extraData === leavingSoon) this.#shell.releaseBatch()
     const reply = this.#statusReply(message, respond)
     this.#afterLeadershipCheck(message, respond, () => {
-      const status = this.#shell.statusOf(message.xid)
+      const status = findStatus(this.#shell, message.xid, this.#identity?.type)
       if (status !== GlobalStatus.Finished || message.extraData !== searchArchive)
         return reply(undefined, answered(status))
       findArchivedStatus(this.#shell.archive, message.xid).then(
