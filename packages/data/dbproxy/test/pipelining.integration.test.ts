@@ -117,6 +117,19 @@ function testCosts(): void {
     assert.deepEqual(await readSums(), [4, 0])
   })
 
+  test('COMMIT and ROLLBACK may be prepared statements, also after an error', async () => {
+    for (const ending of ['COMMIT', 'ROLLBACK', 'COMMIT']) {
+      // MySQL cannot prepare BEGIN.
+      await client.query('BEGIN')
+      for (const text of [addOne(0), addOne(1)]) await client.execute(text)
+      await assert.rejects(client.execute('INSERT INTO sbtest1 (id) VALUES (?)', [1]), {
+        code: 'ER_DUP_ENTRY',
+      })
+      await client.execute(ending)
+    }
+    assert.deepEqual(await readSums(), [2, 2])
+  })
+
   test('without pipelining, each statement waits for the previous reply', async () => {
     await connect(await proxy.listen({ pipelining: false }))
     proxy.sent.length = 0
