@@ -9,6 +9,7 @@ import {
 import { isCalculated, type EngineCombination, type Total } from '../core/plan-combination.ts'
 import type { Dialect } from './dialect.ts'
 import type { CellSource, LinkReader } from './ports.ts'
+import type { RowMeter } from './row-meter.ts'
 import {
   chainOrderings,
   orderBy,
@@ -88,8 +89,14 @@ export class Combiner {
   readonly assemble = (group: Group): unknown =>
     this.#readers[0]!.assemble!(group.slice(0, this.#plan.outputs.length))
 
-  /** Estimates the size of the group's values. */
-  sizeOf(group: Group): number {
+  /** Estimates the size of the groups' values. `meter` gets the partial rows that they keep in memory. */
+  measure(groups: readonly Group[], meter: RowMeter): number {
+    const rows = groups.flat().filter((source): source is Row => source instanceof Object)
+    meter([...new Set(rows)])
+    return groups.reduce((sum, group) => sum + this.#sizeOf(group), 0)
+  }
+
+  #sizeOf(group: Group): number {
     const width = this.#dialect.expose.length
     return group.reduce((sum, source, at) => {
       const text =

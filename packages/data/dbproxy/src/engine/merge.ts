@@ -5,6 +5,7 @@
 import type { SortKey } from '../core/select-plans.ts'
 import { settleAll, sizeOf, tooLarge } from './links.ts'
 import type { LinkReader } from './ports.ts'
+import type { RowMeter } from './row-meter.ts'
 import type { Row, Sorter } from './sorter.ts'
 
 /** The maximum number of values in one ranking query. A larger batch is merged in pieces. */
@@ -19,13 +20,15 @@ interface Stream {
 
 export class Merger {
   readonly #streams: readonly Stream[]
-  readonly #measure: typeof sizeOf
+  readonly #createMeter: () => RowMeter
   /** A row of the last group that `next` has returned. */
   #lastGroupRow: Row | undefined
 
-  /** @param measure returns the size with which rows count against a limit. */
-  constructor(readers: readonly LinkReader<unknown, unknown>[], measure: typeof sizeOf = sizeOf) {
-    this.#measure = measure
+  constructor(
+    readers: readonly LinkReader<unknown, unknown>[],
+    createMeter: () => RowMeter = () => sizeOf,
+  ) {
+    this.#createMeter = createMeter
     this.#streams = readers.map((reader) => ({ reader, rows: [], isDone: false }))
   }
 
@@ -33,11 +36,14 @@ export class Merger {
    * Returns all rows, unordered. If they exceed `maxBytes`, returns undefined and keeps them for
    * `next`.
    */
-  async takeAll(maxBytes: number): Promise<Row[] | undefined> {
+  async takeAll(
+    maxBytes: number,
+    measure: RowMeter = this.#createMeter(),
+  ): Promise<Row[] | undefined> {
     let bytes = 0
     for (const stream of this.#streams) {
       while (!stream.isDone) {
-        bytes += this.#measure(await readNextBatch(stream))
+        bytes += measure(await readNextBatch(stream))
         if (bytes > maxBytes) return undefined
       }
     }
@@ -96,7 +102,8 @@ export class Merger {
         if (maxGroupBytes) this.#lastGroupRow = batch.at(-1)
         return batch
       }
-      if (this.#measure(rows) > maxGroupBytes!)
+      const measure = this.#createMeter()
+      if (measure(rows) > maxGroupBytes!)
         throw tooLarge('the values of one group', 'narrow the query')
     }
   }

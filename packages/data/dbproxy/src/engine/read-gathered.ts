@@ -3,12 +3,11 @@ import type { Sql } from '../core/compose.ts'
 import { fastPathSupport } from '../core/fast-path-support.ts'
 import { ambiguousTimeMarker } from '../core/local-time.ts'
 import { isClippedSum } from '../core/merged-sums.ts'
-import type { Total } from '../core/plan-combination.ts'
 import type { GatherPlan } from '../core/plan-gather.ts'
 import { refuse } from '../errors.ts'
 import { Combiner, type Group } from './combiner.ts'
 import type { Dialect } from './dialect.ts'
-import { openOn, readAll, settleAll, sizeOf, tooLarge, type HeldLink } from './links.ts'
+import { openOn, readAll, settleAll, tooLarge, type HeldLink } from './links.ts'
 import { Merger } from './merge.ts'
 import type { Column, Reader } from './ports.ts'
 import {
@@ -21,6 +20,7 @@ import {
   type AnyReader,
   type ReadContext,
 } from './read-shards.ts'
+import { createBatchingMeter, createRowMeter, type RowMeter } from './row-meter.ts'
 import { Sorter, type Row } from './sorter.ts'
 import { valueRules } from './value-rules.ts'
 
@@ -76,11 +76,15 @@ async function combinePartials(
   const { engine, heldLinks, form, transaction } = readContext
   const { dialect, limits } = engine
   const combination = plan.combination.by === 'engine' ? plan.combination : undefined
-  const merger = new Merger(readers, (rows) => sizeOfValues(dialect, rows, combination?.outputs))
+  const createMeter = (): RowMeter =>
+    createRowMeter(dialect, limits.maxMergeBytes, combination?.outputs)
+  const merger = new Merger(readers, createMeter)
   const combiner = combination && new Combiner(dialect, combination, readers, sorter)
-  // Prefer batches where possible: they cost less than a single step with megabytes of rows.
   const isBatched = canBatch(partials, readContext)
-  const rows = await merger.takeAll(limits.maxMergeBytes / (isBatched ? 8 : 1))
+  const rows = await merger.takeAll(
+    limits.maxMergeBytes,
+    isBatched ? createBatchingMeter(dialect, combination?.outputs) : createMeter(),
+  )
   if (rows !== undefined) {
     await closeAll(readers)
     if (hasAmbiguousLocalTime(dialect, rows) || hasClippedSum(dialect, partials, rows))
@@ -113,10 +117,7 @@ async function combinePartials(
     for (let batch = await nextBatch(); batch.length > 0; batch = await nextBatch()) {
       groups = (await combiner.combine(batch, groups))!.slice(0, plan.offset + plan.count)
       if (plan.keys.length === 0 && groups.length > 0) break
-      checkLeadingSize(
-        groups.reduce((sum, group) => sum + combiner.sizeOf(group), 0),
-        readContext,
-      )
+      checkLeadingSize(combiner.measure(groups, createMeter()), readContext)
     }
     return groups
   }
@@ -142,24 +143,6 @@ function readGroups(
   const close = (isClosedEarly: boolean): Promise<void> =>
     closeAll(readers, isClosedEarly ? transaction : undefined)
   return applyWindow(readers[0]!.head, plan, next, close, combiner.assemble)
-}
-
-/**
- * The size with which rows count against `maxMergeBytes`. It omits the cells that only repeat a
- * value: MySQL's weight strings, and the visible `outputs` of partial rows.
- */
-function sizeOfValues(
-  { name, expose }: Dialect,
-  rows: readonly Row[],
-  outputs: readonly Total[] = [],
-): number {
-  const width = expose.length
-  const repeated = [...new Set(outputs.map(({ index }) => index * width))]
-  const cellCount = name === 'mysql' ? (rows[0]?.hidden.length ?? 0) : 0
-  for (let at = width - 1; at < cellCount; at += width) repeated.push(at)
-  let bytes = sizeOf(rows)
-  for (const { hidden } of rows) for (const at of repeated) bytes -= 4 + (hidden[at]?.length ?? 0)
-  return bytes
 }
 
 function checkLeadingSize(sizeBytes: number, { engine }: ReadContext): void {
@@ -225,7 +208,7 @@ async function finishInBatches(
   const extraLink = await links.open(heldLinks[0]!.shard, heldLinks[0]!.server)
   const close = (isClosedEarly?: boolean): Promise<void> =>
     closeAll(readers, isClosedEarly ? transaction : undefined).finally(() => links.drop(extraLink))
-  const sizeOfFinal = (rows: readonly Row[]): number => sizeOfValues(dialect, rows)
+  const createMeter = (): RowMeter => createRowMeter(dialect, limits.maxMergeBytes)
   let finalReader: AnyReader | undefined
   const next = async (): Promise<readonly Row[]> => {
     for (let batch = await nextBatch(); batch.length > 0; batch = await nextBatch()) {
@@ -233,7 +216,7 @@ async function finishInBatches(
         form,
         hiddenCount: plan.keys.length * dialect.expose.length,
       })
-      const rows = await readAll(finalReader, limits.maxMergeBytes, sizeOfFinal)
+      const rows = await readAll(finalReader, limits.maxMergeBytes, createMeter())
       if (rows.length > 0) return rows
     }
     return []
@@ -249,7 +232,7 @@ async function finishInBatches(
           .map((_, at) => at)
           .toSorted(await sorter.comparerOf(combinedRows, plan.keys))
         leadingRows = order.slice(0, plan.offset + plan.count).map((at) => combinedRows[at]!)
-        checkLeadingSize(sizeOfFinal(leadingRows), readContext)
+        checkLeadingSize(createMeter()(leadingRows), readContext)
       }
     }
     const pendingBatches = leadingRows.length === 0 ? [] : [leadingRows]

@@ -145,6 +145,8 @@ export function testMergedReads(flavour: DialectName | 'mariadb', step = 1): voi
     }
     testChanges(kind)
     if (kind === 'mysql') testMysqlSettings()
+    if (kind === 'mysql') testWeightLimit()
+    if (kind === 'mysql' && step === 1) testWeightLimitInBatches()
   })
 }
 
@@ -213,6 +215,39 @@ function testChanges(kind: DialectName): void {
     await fill({ type: 'int', values: ['1', '2'] })
     await compare('SELECT sum(x) + 1 n FROM t WHERE id >= ?', false)
     assert.match(proxy.sent.join(''), /settee_m\b/)
+  })
+}
+
+function testWeightLimit(): void {
+  test('a database compares texts whose weight strings exceed maxMergeBytes', async () => {
+    // This ligature has three bytes, and at least eight weights.
+    const values = Array.from({ length: 40 }, (_, at) => `'${at}${'\ufdfa'.repeat(50)}'`)
+    await fill({ type: 'varchar(60) COLLATE utf8mb4_unicode_520_ci', values })
+    await using small = await openSqlClient(
+      proxy.relayed,
+      { rules, maxMergeBytes: 120_000 },
+      '',
+      true,
+    )
+    const read = 'SELECT x v FROM t WHERE id >= ? GROUP BY x ORDER BY min(id)'
+    await compare(read, true, undefined, forms.slice(0, 2))
+    await compare(read, false, undefined, [small])
+    assert.match(proxy.sent.join(''), /settee_m\b/)
+  })
+}
+
+function testWeightLimitInBatches(): void {
+  test('a large group and the groups up to a LIMIT lose their weight strings too', async () => {
+    const values = Array.from({ length: 2000 }, (_, at) => `'${at}${'\ufdfa'.repeat(20)}'`)
+    await fill({ type: 'varchar(30) COLLATE utf8mb4_unicode_520_ci, UNIQUE (x, id)', values })
+    for (const [maxMergeBytes, read] of [
+      [3_000_000, 'SELECT count(DISTINCT x) FROM t WHERE id >= ? GROUP BY g < 9'],
+      [500_000, 'SELECT x v FROM t WHERE id >= ? GROUP BY x ORDER BY sum(g), x LIMIT 900'],
+    ] as const) {
+      await using small = await openSqlClient(proxy.relayed, { rules, maxMergeBytes }, '', true)
+      await compare(read, false, undefined, [small])
+      assert.ok(proxy.sent.join('').includes('DENSE_RANK'), read)
+    }
   })
 }
 

@@ -84,6 +84,11 @@ export function samplesOf(flavour: DialectName | 'mariadb'): Sample[] {
     ordered('datetime(3)', '1000-01-01 00:00:00.1|2026-01-01 00:00:00.001|2026-01-01 00:00:00.01'),
     ordered('double', '-1e300|0.1|2|10'),
     ...numbers,
+    {
+      type: 'bigint unsigned',
+      values: quoted('18446744073709551615|18446744073709551614|9223372036854775808|0|5'),
+      local: 'sum',
+    },
   ]
 }
 
