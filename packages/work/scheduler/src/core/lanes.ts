@@ -100,7 +100,7 @@ function hasRoom(member: Member, handler: string): boolean {
   const { counts, runs, foreign, profile } = member
   const handlerLimit = shareOf(
     member.offerOf(handler)!.concurrency,
-    foreign?.counts.get(handler),
+    foreign?.countOf(handler),
     foreign,
   )
   return (

@@ -14,8 +14,7 @@ export const allRights: JobRights = () => undefined
 export interface SharedLoad {
   readonly partitionCount: number
   readonly total: number
-  /** By handler. */
-  readonly counts: ReadonlyMap<string, number>
+  countOf(handler: string): number
 }
 
 export class Member {
@@ -43,7 +42,7 @@ export class Member {
   readonly decisionTokens = new Set<number>()
   /** The number of the worker's runs per handler. */
   readonly counts = new Map<string, number>()
-  /** What the worker runs for other partitions, as of its last poll. */
+  /** What the worker runs for other partitions. */
   foreign?: SharedLoad
   /** The tickets that the worker has yet to get. */
   tickets?: Set<Ticket> | undefined

@@ -13,6 +13,7 @@ import type { Profile } from '../protocol/worker-api.ts'
 import { requireEnqueue, rightsOf } from '../server/job-access.ts'
 import { createAnswerer } from '../server/listener.ts'
 import type { Scheduler } from '../server/scheduler.ts'
+import { ForeignLoad, type LedPartitions } from './foreign-load.ts'
 import { nextHop, type Locator } from './locator.ts'
 import type { CallPartition, ServiceHandlers, Session } from './services.ts'
 
@@ -38,17 +39,25 @@ export class ClientRequests {
   readonly #access: Access
   readonly #locator: Locator
   readonly #call: CallPartition
+  readonly #led: LedPartitions | undefined
   readonly #answerers = new WeakMap<Session, Answerer>()
   /** The session of each worker's last poll. The end of an earlier session means nothing. */
   readonly #sessions = new WeakMap<object, string>()
   /** The join that has brought each profile. */
   readonly #joinIds = new WeakMap<Profile, number>()
 
-  constructor(scheduler: Scheduler, access: Access, locator: Locator, call: CallPartition) {
+  constructor(
+    scheduler: Scheduler,
+    access: Access,
+    locator: Locator,
+    call: CallPartition,
+    led?: LedPartitions,
+  ) {
     this.#scheduler = scheduler
     this.#access = access
     this.#locator = locator
     this.#call = call
+    this.#led = led
   }
 
   readonly services: Pick<
@@ -112,12 +121,8 @@ export class ClientRequests {
     if (member?.profile !== undefined && this.#joinIds.get(member.profile) !== joinId)
       return mustJoin
     if (member !== undefined) {
-      const counts = new Map(foreign.handlers.map(({ name, count }) => [name, count]))
-      member.foreign = {
-        partitionCount: indexOf(state.partition!.layout).count,
-        total: foreign.total,
-        counts,
-      }
+      const { count } = indexOf(state.partition!.layout)
+      member.foreign = new ForeignLoad(member, foreign, count, this.#led)
       this.#sessions.set(member, session.id)
     }
     const names = unnamed.flatMap((token) => {

@@ -105,3 +105,23 @@ for (const partition of [0, 1]) {
     assert.deepEqual(cluster.clusters[partition]!.timelineOf('refund'), ['succeeded: succeeded'])
   })
 }
+
+it('partitions on one node share the limit of a worker without waiting for its polls', async () => {
+  const { cluster, worker } = await startWorker()
+  for (const one of cluster.partitions) cluster.led.set(one.index, one)
+  const ends: (() => void)[] = []
+  const offer = { name: 'book', concurrency: 4, options: '{}', payload: '' }
+  worker.add(offer, { name: 'book' }, () => new Promise<void>((resolve) => ends.push(resolve)))
+  await cluster.pass(1000)
+  const enqueue = async (partition: number, prefixes: string) => {
+    for (const prefix of prefixes)
+      await cluster.ask('enqueue', callOf(findId('book', [partition], prefix), '', 'book'))
+    await cluster.pass(1)
+    return cluster.partitions.map((one) => one.scheduler.roster.members.get('ann')!.runs.size)
+  }
+  assert.deepEqual(await enqueue(0, 'ab'), [2, 0])
+  assert.deepEqual(await enqueue(1, 'cd'), [2, 2])
+  ends[0]!()
+  await cluster.pass(1)
+  assert.deepEqual(await enqueue(1, 'ef'), [1, 3])
+})

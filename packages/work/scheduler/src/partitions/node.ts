@@ -295,6 +295,7 @@ export class PartitionNode {
       scheduler: schedulerOf(context),
       access,
       call: this.call,
+      led: this.led,
       lossCount: countLosses(context.cluster!.epoch),
     })
     this.led.set(index, partition)

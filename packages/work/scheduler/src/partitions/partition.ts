@@ -7,6 +7,7 @@ import type { PartitionPeers } from '../server/partition-peers.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { shareIncidents, type ModuleIncident } from '../server/shared-incidents.ts'
 import { ClientRequests } from './client-requests.ts'
+import type { LedPartitions } from './foreign-load.ts'
 import { LayoutFollower } from './layout-follower.ts'
 import { LayoutManager } from './layout-manager.ts'
 import { Locator } from './locator.ts'
@@ -23,6 +24,7 @@ export interface PartitionOptions {
   readonly scheduler: Scheduler
   readonly access: Access
   readonly call: CallPartition
+  readonly led?: LedPartitions
   /** How many losses of commits an operator has accepted for this journal, or more. Default 0. */
   readonly lossCount?: number
 }
@@ -53,7 +55,7 @@ export class Partition {
   #stepCount = 0
 
   /** Call this after the scheduler has started. */
-  constructor({ index, scheduler, access, call, lossCount = 0 }: PartitionOptions) {
+  constructor({ index, scheduler, access, call, led, lossCount = 0 }: PartitionOptions) {
     this.index = index
     this.scheduler = scheduler
     this.pause = new Pause(scheduler.clock)
@@ -70,7 +72,7 @@ export class Partition {
       ...this.locator.services,
       ...this.relay.services,
       ...this.collector.services,
-      ...new ClientRequests(scheduler, access, this.locator, call).services,
+      ...new ClientRequests(scheduler, access, this.locator, call, led).services,
       sync: (request) => follower.sync(request),
       module: ({ name, request }) => {
         const serve = scheduler.services.get(name)

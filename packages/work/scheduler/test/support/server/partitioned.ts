@@ -24,6 +24,8 @@ export class PartitionedCluster {
   readonly partitions: Partition[] = []
   /** The calls that are refused. */
   readonly refused = new Set<keyof Services>()
+  /** Fill it to put the partitions on one node. */
+  readonly led = new Map<number, Partition>()
   readonly #limits: Partial<SchedulerLimits>
 
   constructor(limits: Partial<SchedulerLimits> = {}) {
@@ -65,7 +67,7 @@ export class PartitionedCluster {
 
   #lead(index: number): void {
     const { scheduler } = this.clusters[index]!
-    const { call } = this
-    this.partitions[index] = new Partition({ index, scheduler, access: openAccess, call })
+    const { call, led } = this
+    this.partitions[index] = new Partition({ index, scheduler, access: openAccess, call, led })
   }
 }
