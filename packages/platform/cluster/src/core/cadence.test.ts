@@ -34,7 +34,7 @@ async function startNodes(offsetMs: number, hasNotices = true) {
         clock,
         cadence,
         log: processLogger,
-        readPollMs: () => (partition > 0 || cadence.isLeaderIdle ? cadence.maxPollMs : undefined),
+        readPollMs: (bytes) => (partition > 0 ? cadence.maxPollMs : cadence.planMainPoll(bytes)),
         onWritten(isRenewal) {
           if (partition > 0 || !cadence.onOwnWrite(isRenewal) || !hasNotices) return
           for (const other of nodes.toSpliced(index, 1)) other.cadence.onNotice(cadence.notice)
@@ -97,4 +97,12 @@ it('the first batch after a renewal is announced, and a repeated notice changes 
   assert.deepEqual([follower.onNotice(leader.notice), follower.isLeaderIdle], [false, false])
   leave()
   assert.equal(clock.pendingCount, 0)
+})
+
+it('a follower polls less often only while each poll finds little', () => {
+  const cadence = new Cadence(createManualClock(), leaseMs)
+  const poll = (count: number, bytes: number) =>
+    Array.from({ length: count }, () => cadence.planMainPoll(bytes)).at(-1)
+  assert.deepEqual([poll(1, 100), poll(50, 100), poll(1, 2 ** 20)], [45, 150, 40])
+  assert.deepEqual([poll(50, 100), poll(12, 0)], [150, 40])
 })

@@ -8,7 +8,7 @@
  * only brings work forward: each member keeps its own timer, and trusts only the database.
  */
 import type { Clock, Timer } from '@settee/kit/internal'
-import { beatsPerLease } from './member.ts'
+import { beatsPerLease, defaultPollMs } from './member.ts'
 
 /** What the main leader has written. Nodes send this to each other. @format */
 export interface WriteNotice {
@@ -29,6 +29,10 @@ const unannouncedBeats = beatsPerLease / 6
 const maxPollBeats = 1.25
 /** How long after a notice the other nodes renew. They shorten their intervals until they do. */
 const renewalPhase = { min: 0.6, max: 0.9, step: 0.15 }
+/** Even with a long lease, a follower soon notices that it has lost its database. */
+const maxIdlePollMs = 500
+/** A poll costs more than the replay of `bytes`. While each finds less, the interval grows. */
+const smallPolls = { bytes: 32 * 1024, stepMs: 5, maxMs: 150, maxBeats: 0.5 }
 
 export class Cadence {
   /** Whether the main leader's last write was a recent renewal. It will announce its next write. */
@@ -41,6 +45,7 @@ export class Cadence {
   #notice: WriteNotice = { renewals: 0, isIdle: false }
   /** When another node last announced a renewal. */
   #noticedAtMs = -Infinity
+  #busyPollMs = defaultPollMs
   #renewalTimer: Timer | undefined
   #pollTimer: Timer | undefined
 
@@ -91,6 +96,18 @@ export class Cadence {
       this.#pollAll(overdueBeats)
     }
     return !hasRenewed
+  }
+
+  /**
+   * Returns the time until a follower's next poll of the main journal.
+   * @param readBytes what its last poll has found.
+   */
+  planMainPoll(readBytes: number): number {
+    const { bytes, stepMs, maxMs, maxBeats } = smallPolls
+    const wantedMs =
+      this.#busyPollMs * (readBytes === 0 ? 0.8 : Math.min(bytes / readBytes, 1)) + stepMs
+    this.#busyPollMs = Math.max(Math.min(wantedMs, maxMs, maxBeats * this.#beatMs), defaultPollMs)
+    return this.isLeaderIdle ? Math.min(this.maxPollMs, maxIdlePollMs) : this.#busyPollMs
   }
 
   #pollAll(beatsUntilNext: number): void {

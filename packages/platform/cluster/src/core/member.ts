@@ -53,12 +53,12 @@ export interface MemberOptions {
   readonly durableBatch: number
   readonly history: number
   /** Returns the time until a follower's next read, at most a quarter of the lease. Default 40. */
-  readonly readPollMs?: (() => number | undefined) | undefined
+  readonly readPollMs?: ((readBytes: number) => number | undefined) | undefined
   /** If set, it decides when to claim, in place of suspicion and `isBehind`. */
   readonly succession?: Succession | undefined
 }
 
-const defaultPollMs = 40
+export const defaultPollMs = 40
 export const beatsPerLease = 5
 /**
  * For how many lease periods a node stays suspected of being dead. If this node could not claim the
@@ -156,11 +156,13 @@ export class Member {
   async #follow(): Promise<number> {
     if (this.isLeaving) return this.#leave()
     const view = await this.#readLease()
-    await this.#catchUp(Math.max(view.acknowledged, view.last - 1, this.#options.durableBatch))
+    const readBytes = await this.#catchUp(
+      Math.max(view.acknowledged, view.last - 1, this.#options.durableBatch),
+    )
     const { id, succession } = this.#options
     if (succession !== undefined && view.leader !== id)
       await succession.follow(this.#ports.engine, view, this.#ports.now())
-    if (!this.#mayClaim(view)) return this.#planPoll()
+    if (!this.#mayClaim(view)) return this.#planPoll(readBytes)
     const claimedLease = await this.#claim(view)
     if (claimedLease === undefined) return 0
     await this.#catchUp(claimedLease.last)
@@ -171,10 +173,10 @@ export class Member {
   }
 
   /** However rarely a follower polls, it reads the lease when that expires. */
-  #planPoll(): number {
+  #planPoll(readBytes: number): number {
     const { leaseMs, readPollMs } = this.#options
     const untilExpiryMs = Math.max(leaseMs - (this.#silentMs % leaseMs), defaultPollMs)
-    return (this.#pollMs = Math.min(readPollMs?.() ?? defaultPollMs, untilExpiryMs))
+    return (this.#pollMs = Math.min(readPollMs?.(readBytes) ?? defaultPollMs, untilExpiryMs))
   }
 
   #mayClaim(view: LeaseView): boolean {
@@ -282,8 +284,14 @@ export class Member {
     this.#seenAtMs = nowMs
   }
 
-  #catchUp(last: number): Promise<void> {
-    return readBatches(this.#ports.engine, this.mark, last, (batch) => this.#apply(batch))
+  /** Returns the size of the batches that it has read. */
+  async #catchUp(last: number): Promise<number> {
+    let readBytes = 0
+    await readBatches(this.#ports.engine, this.mark, last, (batch) => {
+      readBytes += batch.bytes.length
+      this.#apply(batch)
+    })
+    return readBytes
   }
 
   #apply(batch: Batch | undefined): void {

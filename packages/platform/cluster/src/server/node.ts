@@ -53,8 +53,6 @@ const responseDelayMs = 50
 const leaderlessLeases = 3
 /** A status message has at most 64 KiB. */
 const maxReportedCauses = 16
-/** Even with a long lease, a follower soon notices that it has lost its database. */
-const maxIdlePollMs = 500
 
 export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView {
   readonly self = { id: randomBytes(8).toString('hex'), address: '' }
@@ -113,8 +111,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
       leaseMs: settings.lease,
       succession,
       cadence,
-      readPollMs: () =>
-        cadence?.isLeaderIdle ? Math.min(cadence.maxPollMs, maxIdlePollMs) : undefined,
+      readPollMs: (readBytes) => cadence?.planMainPoll(readBytes),
       onWritten: (isRenewal) => void (cadence?.onOwnWrite(isRenewal) && this.announce()),
       checkpointTurns: databases.checkpointTurns,
       checkpointBytes: settings['checkpoint-size'],

@@ -84,6 +84,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
   #onFlush: ReturnType<typeof measureFlushes> | undefined
   #wakeUp: (() => void) | undefined
   #leaveCadence: (() => void) | undefined
+  #isWatermarkDue = false
   #hasNewWork = false
   #isStopping = false
   #hasDrainTimedOut = false
@@ -359,7 +360,16 @@ export class SharedJournal implements JournalGroup, StreamLog {
   #advanceWatermark({ number, sum }: Position, history: number): void {
     if (history === this.#durablePosition.history && number <= this.#durablePosition.number) return
     this.#durablePosition = { history, number, sum, term: this.checkpoints.terms.at(-1)?.sum ?? 0 }
-    this.#options.watermark?.write(this.#durablePosition)
+    const isScheduled = this.#isWatermarkDue
+    this.#isWatermarkDue = true
+    // A follower replays many batches at once, and acknowledges none of them to a client.
+    if (this.epoch > 0) this.#writeWatermark()
+    else if (!isScheduled) queueMicrotask(() => this.#writeWatermark())
+  }
+
+  #writeWatermark(): void {
+    if (this.#isWatermarkDue) this.#options.watermark?.write(this.#durablePosition)
+    this.#isWatermarkDue = false
   }
 
   #onLeaseView(view: LeaseView): void {
@@ -398,6 +408,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
   #close(): void {
     if (this.state === 'closed') return
     this.state = 'closed'
+    this.#writeWatermark()
     this.leader = undefined
     if (this.#member !== undefined) this.#member.isLeaving = true
     this.#engine.close()
