@@ -106,6 +106,8 @@ export class DatabaseIdentity<Connection> {
    */
   async compare(stamp: string, maxAgeMs: number): Promise<'sameLogin' | 'same' | 'unknown'> {
     const reading = await this.#probe(maxAgeMs)
+    if (stamp.startsWith(reading.stamp.slice(0, reading.stamp.lastIndexOf('.') + 1)))
+      return 'sameLogin'
     const [then, now] = [parseStamp(stamp), parseStamp(reading.stamp)]
     if (then.version !== now.version) return 'unknown'
     if (then.instance !== now.instance && !(await this.#isSuccessor(then, reading))) {

@@ -49,6 +49,11 @@ export function lockKeysOf(images: readonly LockableRecords[]): string {
   return formatKeys(keys)
 }
 
+/** What {@link lockKeysOf} returns for one row with this primary key. */
+export function lockKeyOf(tableName: string, key: readonly string[]): string {
+  return `${escapeTable(tableName)}:${escapeKey(key.join('_'))}`
+}
+
 function keyTexts({ fields }: Row): readonly string[] {
   return fields.filter((one) => one.isPrimaryKey).map((one) => one.value?.text ?? '')
 }

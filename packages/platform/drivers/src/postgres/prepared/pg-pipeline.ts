@@ -12,6 +12,7 @@
  * After such a failure the statements run again, unprepared.
  */
 import type { Writable } from 'node:stream'
+import { memoize } from '../../memoize.ts'
 import { sqlState, type LeadingStatement, type PgQuery, type PgResult } from '../pg-driver.ts'
 import { valueMapperOf, type DriverClient, type PlainQueryClass } from '../pg-internals.ts'
 import {
@@ -99,15 +100,15 @@ export class PgPipeline {
   #toSteps(queries: readonly (PgQuery | LeadingStatement)[]): Step[] | undefined {
     const toWire = valueMapperOf(this.#Query)
     try {
-      const steps = queries.map(({ text, values }) => ({
-        text,
-        // Unlike `map`, this visits the holes of a sparse array.
-        values: Array.from(values ?? [], (value) => toWire(value) ?? null),
-      }))
-      const isValid = queries.every(
-        ({ values }) => !values || (Array.isArray(values) && values.length <= maxParameters),
-      )
-      return isValid ? steps : undefined
+      const steps: Step[] = []
+      for (const query of queries) {
+        const given: readonly unknown[] = query.values ?? []
+        if (!Array.isArray(given) || given.length > maxParameters) return undefined
+        const values: WireValue[] = []
+        for (const value of given) values.push(toWire(value) ?? null)
+        steps.push({ text: query.text, values, prepared: undefined })
+      }
+      return steps
     } catch {
       return undefined
     }
@@ -147,11 +148,9 @@ export class PgPipeline {
     const mainIndex = mainIndexOf(steps)
     for (const [i, { text, values, prepared }] of steps.entries()) {
       if (prepared === undefined) messages.push(encodeParse('', text))
-      // Its description would replace that of the result.
-      else if (i > mainIndex) parse(messages, prepared)
-      else if (!isGuarded) describe(messages, prepared)
-      messages.push(encodeBind(prepared?.name ?? '', values))
-      if (prepared === undefined && i === mainIndex) messages.push(describePortal)
+      else if (!isGuarded) parse(messages, prepared)
+      messages.push(prepared ? bind(prepared, values) : encodeBind('', values))
+      if (i === mainIndex && !(prepared && isGuarded)) messages.push(describePortal)
       messages.push(execute)
     }
     messages.push(sync)
@@ -168,6 +167,12 @@ const mainIndexOf = (steps: readonly Step[]): number => Math.min(steps.length - 
 function describe(messages: Buffer[], prepared: PreparedStatement<Buffer>): void {
   parse(messages, prepared)
   messages.push(prepared.parsed ?? encodeDescribe(prepared.name))
+}
+
+const bindWithoutValues = memoize(({ name }: PreparedStatement<Buffer>) => encodeBind(name, []))
+
+function bind(prepared: PreparedStatement<Buffer>, values: readonly WireValue[]): Buffer {
+  return values.length === 0 ? bindWithoutValues(prepared) : encodeBind(prepared.name, values)
 }
 
 function parse(messages: Buffer[], { name, text, parsed }: PreparedStatement<Buffer>): void {

@@ -1,15 +1,17 @@
 /** Decides whether a statement can take its global lock first on a table, and reads its key. */
 import { describeStatements } from '../../statement-text.ts'
 import type { LogShape } from '../../undo/log-template.ts'
+import type { BranchKey } from '../../undo/undo-log.ts'
 import type { Column, Table } from '../catalog/table.ts'
 import type { AtEnvironment } from '../environment.ts'
 import type { Constant, WritePlan } from '../plan.ts'
 import { Precaution, requirementsOf } from '../record/requirements.ts'
-import { buildStatement } from './statement.ts'
+import { buildLogTemplate, buildStatement } from './statement.ts'
 import { hasValueSql } from './value-sql.ts'
 
 export interface KeyedStatement {
   readonly text: string
+  readonly templateOf: (branch: BranchKey) => string
   /** Such as `UPDATE account`. */
   readonly description: string
   /** In the order of the table's columns, as in lock keys. */
@@ -59,10 +61,12 @@ export function keyedStatementOf(
     return constant && read ? [{ constant, read }] : []
   })
   const sqlType = plan.verb as LogShape['sqlType']
+  const parts = { plan, form, table, recorded, undoTable }
   const statement =
     key.length === table.primaryKey.length && recorded.every(hasValueSql) && isPlain(plan, table)
       ? {
-          text: buildStatement(environment, { plan, form, table, recorded, undoTable }),
+          text: buildStatement(environment, parts),
+          templateOf: buildLogTemplate(environment, parts),
           description: describeStatements([{ sqlType, tableName: table.name }]),
           key,
         }

@@ -7,7 +7,7 @@ import {
   type PgQuery,
   type PgResult,
 } from '@settee/drivers/internal/postgres'
-import { lockKeysOf } from '../../lock-keys.ts'
+import { lockKeyOf } from '../../lock-keys.ts'
 import { Effect } from '../catalog/routine-source.ts'
 import type { AtEnvironment } from '../environment.ts'
 import { isDefiniteFailure } from '../definite-failure.ts'
@@ -71,19 +71,18 @@ export async function runLockFirst(
     xid,
     plan,
     tableName: table.name,
-    lockKeys: lockKeysOf([{ tableName: table.name, rows: [{ fields: [], lockTexts: [key] }] }]),
+    lockKeys: lockKeyOf(table.name, key),
     statement: statement.description,
-    async run({ branchId }) {
+    async run(branch) {
       try {
         const change: PgQuery = {
           text: statement.text,
-          values: [...values, xid, String(branchId), ...key],
+          values: [...values, xid, String(branch.branchId), ...key, statement.templateOf(branch)],
           rowMode: 'array',
           types: rawText,
           prepare: true,
         }
-        const check =
-          plan.verb === 'INSERT' ? buildInsertCheck(undoTableSql!, { xid, branchId }) : undefined
+        const check = plan.verb === 'INSERT' ? buildInsertCheck(undoTableSql!, branch) : undefined
         const result = await client.queryAtomically!(settings, change, check)
         return result.rowCount === 0 ? undefined : restoreResult(plan, result)
       } catch (error) {

@@ -10,12 +10,14 @@
  *
  * If the row has changed since the statement's snapshot, `old` is a version that the UPDATE cannot
  * see, and nothing is written. So the search for later branches is valid for the row that changes.
- * The parameters are the user's, the xid, the branch id and the key.
+ * The parameters are the user's, the xid, the branch id, the key and the template of the log. The
+ * server copies a statement's text several times for each execution, so the template is not in it.
  */
 import { hash } from 'node:crypto'
 import { quoteIdentifier } from '@settee/drivers/internal/postgres'
 import { createLogTemplate, type LogShape } from '../../undo/log-template.ts'
 import { undoContext } from '../../undo/undo-context.ts'
+import type { BranchKey } from '../../undo/undo-log.ts'
 import type { Column, Table } from '../catalog/table.ts'
 import { versionSql, withVersionForm } from '../catalog/table-version.ts'
 import type { AtEnvironment } from '../environment.ts'
@@ -49,7 +51,7 @@ export function buildStatement(environment: AtEnvironment, parts: StatementParts
   const insert =
     `INSERT INTO ${undoTable} (branch_id, xid, context, rollback_info, log_status, log_created, ` +
     `log_modified) SELECT ${branchIdSql(form)}, ${xidSql(form)}, '${undoContext}', ` +
-    `${logSql(environment, parts)}, 0, pg_catalog.now(), pg_catalog.now() FROM ${changed} ` +
+    `${logSql(environment, parts)}, 0, LOCALTIMESTAMP(0), LOCALTIMESTAMP(0) FROM ${changed} ` +
     `WHERE ${checksSql(parts)}`
   const main =
     form.returning.length === 0 ? insert : `, "settee:log" AS (${insert}) SELECT * FROM ${changed}`
@@ -74,6 +76,11 @@ function hasKeySql(
     .join(' AND ')
 }
 
+/** The old values follow the recorded columns in the result. An UPDATE does not change the key. */
+function listOldColumns({ plan, recorded }: StatementParts): readonly Column[] {
+  return plan.verb === 'UPDATE' ? recorded.filter(({ isPrimaryKey }) => !isPrimaryKey) : []
+}
+
 function changeSql(parts: StatementParts): string {
   const { plan, form, table, recorded } = parts
   const { alias, condition } = form
@@ -81,10 +88,10 @@ function changeSql(parts: StatementParts): string {
   const schema = plan.relation.schema ? '' : table.sql.slice(0, -referenceOf(plan.relation).length)
   const start = `${form.head} ${schema}${form.body}`
   const isUpdate = plan.verb === 'UPDATE'
-  const before = isUpdate ? recorded : []
+  const before = listOldColumns(parts)
   const images = [
-    ...before.map((_, i) => `${old}.${cell(i)}`),
     ...recorded.map((column) => `${alias}.${nameOf(column)}`),
+    ...before.map((_, i) => `${old}.${cell(i)}`),
   ]
   const list = [...form.returning, ...images.map((image, i) => `${image} AS ${cell(i)}`)].join(', ')
   const row = `FROM ${table.fromSql} WHERE ${hasKeySql(parts)}`
@@ -145,24 +152,30 @@ function assertSql(condition: string, reason: string): string {
   return `CASE WHEN ${condition} THEN true ELSE ${failSql(reason)} IS NULL END`
 }
 
-function logSql(
-  { limits, undoNamespace }: AtEnvironment,
-  { plan, form, table, recorded }: StatementParts,
-): string {
+/** Returns a function that gives the last parameter: a branch's log as a template for `format`. */
+export function buildLogTemplate(
+  { undoNamespace }: AtEnvironment,
+  parts: StatementParts,
+): (branch: BranchKey) => string {
+  const { plan, table, recorded } = parts
   const sqlType = plan.verb as LogShape['sqlType']
-  const texts = createLogTemplate(
-    { sqlType, tableName: table.name, fields: recorded },
-    undoNamespace,
-  )
-  const values = [
-    `pg_catalog.to_json(${xidSql(form)})::pg_catalog.text`,
-    `${branchIdSql(form)}::pg_catalog.text`,
-    ...(sqlType === 'UPDATE' ? [...recorded, ...recorded] : recorded).map((column, i) =>
-      valueSql(column, cell(i)),
-    ),
-  ]
-  const items = texts.flatMap((text, i) => [quoteLiteral(text), ...values.slice(i, i + 1)])
-  const log = `pg_catalog.concat(VARIADIC ARRAY[${items.join(', ')}])`
+  const shape = { sqlType, tableName: table.name, fields: recorded }
+  const [start, middle, ...texts] = createLogTemplate(shape, undoNamespace).map(escapeTemplate)
+  const cells = [...recorded, ...listOldColumns(parts)]
+  const before = sqlType === 'UPDATE' ? recorded.map((column) => cells.lastIndexOf(column)) : []
+  const gaps = [...before, ...recorded.keys()].map((i) => `%${i + 1}$s`)
+  const end = texts.map((text, i) => text + (gaps[i] ?? '')).join('')
+  return ({ xid, branchId }) =>
+    `${start}${escapeTemplate(JSON.stringify(xid))}${middle}${branchId}${end}`
+}
+
+const escapeTemplate = (text: string): string => text.replaceAll('%', '%%')
+
+function logSql({ limits }: AtEnvironment, parts: StatementParts): string {
+  const { form, table, recorded } = parts
+  const values = [...recorded, ...listOldColumns(parts)].map((one, i) => valueSql(one, cell(i)))
+  const template = `$${form.parameterCount + 3 + table.primaryKey.length}::pg_catalog.text`
+  const log = `pg_catalog.format(${template}, VARIADIC ARRAY[${values.join(', ')}])`
   // A character has up to two UTF-16 units. The function fails for a longer text; 4 is its header.
   const maxLength = Math.min(Math.floor(limits.maxUndoLength / 2), maxLogLength)
   return `pg_catalog.convert_to(pg_catalog.varchar(${log}, ${maxLength + 4}, false), 'UTF8')`

@@ -27,7 +27,8 @@ const schema = `${accounts}; ${userTypesSql} CREATE SCHEMA other;
   CREATE TABLE member (name varchar(5) PRIMARY KEY, mail text UNIQUE, v int, tags text[]);
   INSERT INTO member VALUES ('é,;', 'a', 1), ('', 'b', 1);
   CREATE TABLE post (id int PRIMARY KEY, author text REFERENCES member ON DELETE CASCADE, v int);
-  INSERT INTO post VALUES (0, '', 1), (-1, '', 1); CREATE TABLE tag (name varchar(2) PRIMARY KEY)`
+  INSERT INTO post VALUES (0, '', 1), (-1, '', 1); CREATE TABLE tag (name varchar(2) PRIMARY KEY);
+  CREATE TABLE "5%" ("%s" text, id int PRIMARY KEY); INSERT INTO "5%" VALUES ('%1$s', 1)`
 
 type Case = readonly [text: string, ...values: unknown[]]
 
@@ -53,6 +54,7 @@ const keyed: readonly Case[] = [
   ],
   ['UPDATE member SET v = 2 WHERE name = $1', 'é,;'],
   ["UPDATE member SET v = 2 WHERE name = ''"],
+  ['UPDATE "5%" SET "%s" = $1 WHERE id = 1', '%%'],
   ['UPDATE post SET v = 2 WHERE id = 0'],
   ['UPDATE post SET v = 2 WHERE id = -1'],
   ['INSERT INTO account VALUES ($1, $2)', 99, 1],
