@@ -19,7 +19,7 @@ import type { LockEnvironment } from './global-lock.ts'
 import type { OutsideWriteMonitor } from './outside-writes.ts'
 import { noteCommit } from './retry-on-lock-conflict.ts'
 import type { BranchKey } from './undo/undo-log.ts'
-import { watchUndoLog } from './watch.ts'
+import { watchLockFirst, watchUndoLog } from './watch.ts'
 
 interface WriteEnvironment extends LockEnvironment {
   readonly outsideWrites: OutsideWriteMonitor
@@ -128,6 +128,7 @@ export class LockFirst {
         settled.resolve()
       }
     }
+    watchLockFirst(environment, result !== undefined)
     this.#noteAttempt(write, result !== undefined)
     if (branchId !== undefined && result === undefined)
       await this.#withdraw(environment, { xid, branchId })

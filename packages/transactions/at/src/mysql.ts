@@ -9,7 +9,7 @@
  * ```
  */
 import { isIntercepted, isMysqlTarget, type MysqlTarget } from '@settee/drivers/internal/mysql'
-import { checkOptionNames, type OptionNames } from '@settee/kit/internal'
+import type { OptionNames } from '@settee/kit/internal'
 import { checkDriver } from '@settee/drivers/internal/versions'
 import {
   badOption,
@@ -17,7 +17,7 @@ import {
   type ResourceHost,
   type TransactionHost,
 } from '@settee/tx/internal/resource'
-import { atOptionNames, wrapOnce } from './resource.ts'
+import { atOptionNames, checkAtOptions, wrapOnce } from './resource.ts'
 import {
   createMysqlDriver,
   createMysqlResource,
@@ -80,7 +80,7 @@ export function at<Target extends MysqlTarget>(
     throw badOption(
       'the pool is already under global transactions; pass each pool to at() or xa() only once',
     )
-  checkOptionNames('at()', options, optionNames, badOption)
+  checkAtOptions('at()', options, optionNames)
   const register = resources.add.bind(resources)
   return wrapOnce(resources, target, () =>
     createMysqlResource({ ...options, ...resources, pool: target, register }),
@@ -104,7 +104,7 @@ export function atDriver<Module extends MysqlModuleLike>(
     )
   }
   checkDriver(module, 'mysql2', 'mariadb')
-  checkOptionNames('atDriver()', options, optionNames, badOption)
+  checkAtOptions('atDriver()', options, optionNames)
   const register = resources.add.bind(resources)
   return createMysqlDriver({ ...options, ...resources, module, register })
 }

@@ -19,15 +19,10 @@ import {
   type PgPool,
   type PostgresJsLike,
 } from '@settee/drivers/internal/postgres'
-import { checkOptionNames, type OptionNames } from '@settee/kit/internal'
+import type { OptionNames } from '@settee/kit/internal'
 import { checkDriver } from '@settee/drivers/internal/versions'
-import {
-  badOption,
-  txError,
-  type ResourceHost,
-  type TransactionHost,
-} from '@settee/tx/internal/resource'
-import { atOptionNames, wrapOnce } from './resource.ts'
+import { txError, type ResourceHost, type TransactionHost } from '@settee/tx/internal/resource'
+import { atOptionNames, checkAtOptions, wrapOnce } from './resource.ts'
 import {
   createPostgresClientResource,
   createPostgresDriver,
@@ -85,7 +80,7 @@ export function at(
   target: PgPool | PgClientLike | PostgresJsLike,
   options: PostgresAtOptions = {},
 ): unknown {
-  checkOptionNames('at()', options, optionNames, badOption)
+  checkAtOptions('at()', options, optionNames)
   const register = resources.add.bind(resources)
   return wrapOnce(resources, target, () => open(target, { ...options, ...resources, register }))
 }
@@ -106,7 +101,7 @@ export function atDriver<Module extends PgModuleLike>(
       'atDriver() of @settee/at/postgres takes the module of pg',
     )
   }
-  checkOptionNames('atDriver()', options, optionNames, badOption)
+  checkAtOptions('atDriver()', options, optionNames)
   checkDriver(module, 'pg')
   const register = resources.add.bind(resources)
   return createPostgresDriver({ ...options, ...resources, module, register })

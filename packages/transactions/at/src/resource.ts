@@ -1,6 +1,7 @@
 /** The options and the phase-two resource that all databases share. */
 import { runOutside } from '@settee/drivers/internal'
 import {
+  checkOptionNames,
   countRange,
   durationOrZeroRange,
   durationRange,
@@ -96,6 +97,22 @@ export const atOptionNames: OptionNames<Omit<AtOptions, keyof ResourceHost>> = {
   onDirty: true,
 }
 
+/**
+ * Checks the names and the switches at once, although a driver module uses them only when it connects.
+ * @throws SETTEE_TX_BAD_OPTION.
+ */
+export function checkAtOptions<Options extends Pick<AtOptions, 'lockFirst' | 'preparedStatements'>>(
+  caller: string,
+  options: Options,
+  names: OptionNames<NoInfer<Options>>,
+): void {
+  checkOptionNames(caller, options, names, badOption)
+  const { lockFirst = true } = options
+  if (typeof lockFirst !== 'boolean')
+    throw badOption(`lockFirst must be true or false, but has the type ${typeof lockFirst}`)
+  preparedStatementsOf(options)
+}
+
 /** Validates a numeric option of `at`; throws SETTEE_TX_BAD_OPTION. */
 export function atOption(
   name: string,
@@ -118,7 +135,9 @@ export function wrapOnce<Result>(host: ResourceHost, target: object, wrap: () =>
 }
 
 /** @throws SETTEE_TX_BAD_OPTION. */
-export function preparedStatementsOf({ preparedStatements = 'auto' }: AtOptions): boolean | 'auto' {
+export function preparedStatementsOf({
+  preparedStatements = 'auto',
+}: Pick<AtOptions, 'preparedStatements'>): boolean | 'auto' {
   if ([true, false, 'auto'].includes(preparedStatements)) return preparedStatements
   throw badOption("preparedStatements must be true, false or 'auto'")
 }

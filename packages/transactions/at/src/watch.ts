@@ -72,6 +72,11 @@ export function watchUndoLog<Result>(
   return runStep(watch, openStep(watch, `undo log ${step}`), watch.metrics[step], work)
 }
 
+/** Records on the statement's span whether its attempt to lock first has written the row. */
+export function watchLockFirst({ watch }: Watched, hasWritten: boolean): void {
+  if (watch !== undefined) spanAbove(watch)?.set('at.lock_first', hasWritten ? 'hit' : 'miss')
+}
+
 /** Wraps `resource` so that its commits and rollbacks are traced and measured. */
 export function watchPhaseTwo(environment: Watched, resource: Resource): Resource {
   if (environment.watch === undefined) return resource
