@@ -7,18 +7,7 @@ import { mysqlFlavour, startMysqlFamily } from '@settee/databases/mysql-flavour'
 import { startPostgres } from '@settee/databases/postgres'
 import { createConnection } from 'mysql2/promise'
 import { Pool } from 'pg'
-import { startSettee } from './process.ts'
-
-/** @returns the whole output on one line, followed by the exit code. */
-async function check(argv: readonly string[], interruptAt?: string): Promise<string> {
-  const command = startSettee(['tx', 'check', ...argv])
-  if (interruptAt !== undefined) {
-    await command.waitFor(new RegExp(interruptAt), 'output')
-    command.child.kill('SIGINT')
-  }
-  const { code } = await command.ended
-  return `${command.output} exit ${code}`.replaceAll(/\s+/g, ' ')
-}
+import { check } from './run-check.ts'
 
 test('with the defaults of PostgreSQL it names the missing privilege and setting, and changes nothing', async (t) => {
   const server = await startPostgres({ args: ['-c', 'max_prepared_transactions=0'] })

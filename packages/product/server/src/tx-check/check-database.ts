@@ -54,7 +54,7 @@ async function runChecks(scratch: Scratch, name: string, options: SuiteOptions):
     if (riskyValues?.test(value) === true) report('warning', `with ${setting}=${value} ${advice}`)
   }
   const advice = `the check needs a primary, and ${scratch.grant}; with --tables it only reads`
-  await scratch.create().catch(rethrowWithAdvice(advice))
+  await scratch.create(modes).catch(rethrowWithAdvice(advice))
   report('scratch', `${name}, until the check ends`)
   const workingModes = await runSuites(scratch, options)
   const verdicts = modes.map(

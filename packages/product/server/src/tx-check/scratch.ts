@@ -24,7 +24,9 @@ export interface Scratch {
   /** Returns the server's product and version, and the values of {@link settings}. */
   describe(): Promise<{ readonly server: string; readonly values: ReadonlyMap<string, string> }>
   /** Creates the schema. All connections use it from then on. */
-  create(): Promise<void>
+  create(modes: readonly Mode[]): Promise<void>
+  /** False for a statement that would change a session which a pooler shares with other clients. */
+  canRun?(statement: Statement): boolean
   /** Opens a new pool, with the given mode or else with the plain driver. */
   open(transactional?: { readonly mode: Mode; readonly tx: TransactionHost }): Send
   /** Returns the statements that reset the generated keys of empty tables. */

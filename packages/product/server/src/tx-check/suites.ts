@@ -42,7 +42,9 @@ export async function runSuites(scratch: Scratch, options: SuiteOptions): Promis
   const sendPlain = scratch.open()
   const tables = await createTables(scratch, sendPlain)
   const expected = await recordExpectedChanges(
-    listTrials(scratch.dialect),
+    listTrials(scratch.dialect).filter(({ statements }) =>
+      statements.every((one) => scratch.canRun?.(one) ?? true),
+    ),
     { tables, bare: sendPlain },
     options,
   )
