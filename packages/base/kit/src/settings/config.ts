@@ -406,8 +406,15 @@ export function parseSetting(origin: string, setting: Setting, text: string): un
   const validation = readVerdict(validationResult, origin)
   if (validation.problem === undefined) return setting.type === 'json' ? validation.value : value
   // For a secret, the schema's own message is not used, because it may quote the secret.
-  const problem = isSecret ? `${origin} does not fit its schema` : validation.problem
+  const problem = isSecret ? `${origin} does not fit its schema` : rewordLimits(validation.problem)
   throw configError('SETTEE_CONFIG_BAD_VALUE', problem)
+}
+
+/** Rewords Valibot's default messages for a number that is out of range. */
+function rewordLimits(problem: string): string {
+  return problem
+    .replaceAll(/Invalid value: Expected <=(\S+) but received/g, 'must be at most $1, not')
+    .replaceAll(/Invalid value: Expected >=(\S+) but received/g, 'must be at least $1, not')
 }
 
 function parseType(origin: string, setting: Setting, text: string): unknown {
