@@ -5,6 +5,7 @@
  */
 import type { EventEmitter } from 'node:events'
 import {
+  coverResult,
   currentContext,
   callWithContext,
   trackWork,
@@ -46,6 +47,14 @@ export function trackStatement<Result>(text: unknown, result: Promise<Result>): 
   if (currentContext().xid === undefined) return result
   const [name = 'a statement'] = typeof text === 'string' ? (firstWords.exec(text) ?? []) : []
   return trackWork(name.trim(), result)
+}
+
+/** Applies `coverResult` to those of the methods that a driver's object has. */
+export function coverResults(target: object, names: readonly string[]): void {
+  for (const name of names) {
+    const method: unknown = Reflect.get(target, name)
+    if (typeof method === 'function') override(target, name, coverResult(method as never))
+  }
 }
 
 /** Binds the functions among the arguments to the current context. */

@@ -12,6 +12,12 @@ import { currentContext, type RequestContext } from './context.ts'
 const pendingWork: unique symbol = Symbol.for('settee.pendingWork')
 type WatchedContext = RequestContext & { [pendingWork]?: PendingWork }
 
+/** These members have symbols as keys, because the class is public and they are not. */
+const latestResult: unique symbol = Symbol.for('settee.pendingWork.latestResult')
+const isReported: unique symbol = Symbol.for('settee.pendingWork.isReported')
+type CoveredWork = PendingWork & { [latestResult]?: Promise<unknown>; [isReported]?: boolean }
+type Method = (this: unknown, ...args: unknown[]) => unknown
+
 /**
  * Registers `work` and returns a promise of its result. The work must finish before the function
  * that runs in `context` returns.
@@ -35,6 +41,38 @@ export function trackFailure(message: string, context: RequestContext): () => vo
   return pending !== undefined && pending.xid === context.xid
     ? pending.trackFailure(message)
     : () => {}
+}
+
+/** Whether the function of the current global transaction has failed for a missing `await`. */
+export function isMissingAwaitReported(): boolean {
+  const pending = currentPendingWork()
+  return pending?.[isReported] === true
+}
+
+/**
+ * Wraps a method whose work is tracked further down, but which returns a promise of its own. Once
+ * the missing `await` has been reported, that promise causes no unhandled rejection either.
+ */
+export function coverResult(method: Method): Method {
+  return function (this: unknown, ...args) {
+    const pending = currentPendingWork()
+    const wasIdle = pending?.isEmpty
+    const result = method.apply(this, args)
+    if (pending === undefined || !(result instanceof Promise)) return result
+    // Calls in sequence need no further promise. A list of all results would retain their rows.
+    if (wasIdle) return (pending[latestResult] = result)
+    const covered: Promise<unknown> = result.catch((error: unknown) => {
+      if (pending[isReported]) covered.catch(() => {})
+      throw error
+    })
+    return covered
+  }
+}
+
+function currentPendingWork(): CoveredWork | undefined {
+  const context: WatchedContext = currentContext()
+  const pending = context[pendingWork]
+  return pending?.xid === context.xid ? pending : undefined
 }
 
 /**
@@ -99,11 +137,17 @@ export class PendingWork {
   #describe(): string {
     // A later failure of this work is expected, and must not become an unhandled rejection.
     for (const work of this.#names.keys()) work.catch(() => {})
+    silenceResults(this)
     const names = [...new Set(this.#names.values())]
     const suffix = names.length > maxNames ? ` and ${names.length - maxNames} more` : ''
     const workNames = `${names.slice(0, maxNames).join(', ')}${suffix}`
     return `${workNames} had not ended when the function that began it returned; await it there`
   }
+}
+
+function silenceResults(pending: CoveredWork): void {
+  pending[isReported] = true
+  pending[latestResult]?.catch(() => {})
 }
 
 const maxNames = 5

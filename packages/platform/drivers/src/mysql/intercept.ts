@@ -4,7 +4,7 @@
  * place, so existing references cannot bypass AT mode.
  */
 import type { SetteeError } from '@settee/kit/internal'
-import { runOutside } from '../caller-context.ts'
+import { coverResults, override, runOutside } from '../caller-context.ts'
 import { branchError } from '../errors.ts'
 import type { MariadbPool, MariadbWrapper } from './mariadb-driver.ts'
 import * as mariadb from './mariadb-pool.ts'
@@ -58,9 +58,11 @@ export function interceptMysql(
   const recognized = recognize(target)
   switch (recognized?.kind) {
     case 'mysql2 pool':
+      coverMysql2(target)
       return mysql2.interceptPool(recognized.target, connectAt)
     case 'mysql2 connection':
       if (recognized.target._pool === undefined || recognized.target._pool === null) {
+        coverMysql2(target)
         return mysql2.interceptSingle(recognized.target, connectAt)
       }
       throw badTargetError('it is a connection of a pool; pass the pool instead')
@@ -72,10 +74,21 @@ export function interceptMysql(
     case 'mariadb pool':
       return mariadb.interceptPool(recognized.target, connectAt, address)
     case 'mariadb connection':
+      coverResults(target, statementMethods)
       return mariadb.interceptSingle(recognized.target, connectAt)
     default:
       throw badTargetError('it is not a pool or connection of mysql2 or mariadb')
   }
+}
+
+const statementMethods = ['query', 'execute', 'batch', 'commit']
+
+/** The promise API of mysql2 creates its promises above the intercepted callback API. */
+function coverMysql2(target: object): object {
+  const { promise } = target as { readonly promise?: (...args: unknown[]) => object }
+  if (promise === undefined) coverResults(target, statementMethods)
+  else override(target, 'promise', (...args: unknown[]) => coverMysql2(promise.apply(target, args)))
+  return target
 }
 
 /**

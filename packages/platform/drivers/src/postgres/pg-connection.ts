@@ -23,6 +23,7 @@ import {
 import {
   isOutside,
   bindCallbacks,
+  coverResults,
   override,
   runOutside,
   trackStatement,
@@ -107,8 +108,8 @@ export function interceptClient(client: PgClientLike, environmentOf: Environment
   if (Query === undefined) return refuseInGlobalTransactions(client as never)
   // A barrier may use the client before any global transaction does.
   preparePolicyOf(client).setting = environmentOf.preparedStatements ?? 'auto'
-  const interception = new PgConnection(client as never, Query, environmentOf)
-  interceptions.set(client, interception)
+  interceptions.set(client, new PgConnection(client as never, Query, environmentOf))
+  coverResults(client, ['query'])
 }
 
 /** Refuses global transactions on a client with an unknown queue, such as that of pg-native. */

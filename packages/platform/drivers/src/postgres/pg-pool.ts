@@ -242,9 +242,9 @@ function queryWithRetry(
     })
   })
   const [first] = queryArgs as [{ readonly text?: unknown } | undefined]
-  const tracked = trackStatement(first?.text ?? first, resultPromise)
-  if (callback === undefined) return asPromiseOf(pool, tracked)
-  tracked.then(
+  const text = first?.text ?? first
+  if (callback === undefined) return trackStatement(text, asPromiseOf(pool, resultPromise))
+  trackStatement(text, resultPromise).then(
     (result) => process.nextTick(callback, undefined, result),
     (error: unknown) => process.nextTick(callback, error),
   )
@@ -252,9 +252,9 @@ function queryWithRetry(
 }
 
 /** Wraps the promise with the pool's Promise class and a fresh stack trace, as the driver does. */
-function asPromiseOf(pool: DriverPool, tracked: Promise<unknown>): Promise<unknown> {
+function asPromiseOf(pool: DriverPool, result: Promise<unknown>): Promise<unknown> {
   return new pool.Promise((resolve, reject) => {
-    tracked.then(resolve, reject)
+    result.then(resolve, reject)
   }).catch((error: Error) => {
     Error.captureStackTrace(error)
     throw error

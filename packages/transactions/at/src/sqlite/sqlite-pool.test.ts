@@ -59,6 +59,8 @@ test('a statement that is not awaited is named in an error at the end of its glo
   runWithContext(context, () => {
     void pool.transaction(() => latch.promise)
     void pool.query(`INSERT INTO t (v) VALUES ('secret')`)
+    // Its failure must not become an unhandled rejection.
+    void pool.transaction(() => Promise.reject(new Error('late')))
   })
   await assert.rejects(
     pending.finish(undefined, (message) => new Error(message)),

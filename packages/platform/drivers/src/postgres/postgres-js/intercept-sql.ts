@@ -4,14 +4,14 @@
  * queries outside of global transactions, as usual. A change inside a global transaction runs on a
  * connection with AT mode, and gets the result that postgres.js would have returned.
  */
-import { branchXid } from '@settee/kit/internal'
+import { branchXid, isMissingAwaitReported } from '@settee/kit/internal'
 import { override, runOutside, trackStatement } from '../../caller-context.ts'
 import { branchError } from '../../errors.ts'
 import { outsideXid } from '../../outside-writes.ts'
 import { refuse } from '../../refuse.ts'
 import { runForStatement } from '../../watch-statement.ts'
 import type { SqlMode } from '../mode.ts'
-import type { Connection, PgResult } from '../pg-driver.ts'
+import { ignoreError, type Connection, type PgResult } from '../pg-driver.ts'
 import { isCopyFromStdin } from '../statements.ts'
 import { deliverResult } from './answer.ts'
 import { isTemplate, JsConnection, type Work } from './connection.ts'
@@ -67,6 +67,7 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
       else await deliverResult(sql, query, result)
     } catch (error) {
       query.reject(error)
+      if (isMissingAwaitReported()) query.catch(ignoreError)
     } finally {
       pendingQueries.delete(pending)
     }
@@ -78,7 +79,8 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
     if (pendingQueries.size > 0) await waitForQueries(pendingQueries, options.timeout ?? undefined)
     return end(options)
   })
-  override(sql, 'begin', async (...args: unknown[]) => {
+  // Not async, so that the caller gets the tracked promise itself.
+  override(sql, 'begin', (...args: unknown[]) => {
     const work = args.at(-1) as Work
     if (branchXid() !== undefined) {
       const options = args.length > 1 ? String(args[0]) : ''

@@ -1,6 +1,8 @@
 /** The tests that `mysql2` and `mariadb` share: every API call must reach AT mode. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { inspect } from 'node:util'
+import { until } from '@settee/test-support/until'
 import { insert, insideToEnd, xid, type useShop } from './shop.ts'
 
 type Shop = ReturnType<typeof useShop>
@@ -66,6 +68,23 @@ export function testApiCalls<Options, Pool extends Target, Connection extends Ta
     }
     await shop.root.query('UNLOCK TABLES')
     await Promise.all(answers)
+  })
+
+  test('the later failure of such a statement is no unhandled rejection', async () => {
+    const { pool, connection } = await openIntercepted()
+    for (const target of [pool, connection]) {
+      const reported = Promise.withResolvers<void>()
+      recorder.before = () => reported.promise
+      const answers: Promise<unknown>[] = []
+      const send = (): unknown => answers.push(driver.query(target, 'DELETE FROM missing', []))
+      await assert.rejects(
+        insideToEnd(() => [send(), send()]),
+        /had not ended/,
+      )
+      reported.resolve()
+      // A handler would hide the fault.
+      await until(() => answers.every((answer) => inspect(answer).includes('<rejected>')))
+    }
   })
 
   test('outside of global transactions no statement reaches AT mode', async () => {
