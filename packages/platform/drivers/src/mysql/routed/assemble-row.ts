@@ -69,6 +69,20 @@ function findCell(
   }
 }
 
+/** Cuts a row off after the cells of `fields`, so that a copy of it has no hidden cells. */
+export function takeCells(
+  row: Buffer,
+  fields: readonly { readonly columnType: number }[],
+  isBinary: boolean,
+): Buffer {
+  let end = isBinary ? 1 + nullBitmapSize(fields.length) : 0
+  for (const [at, { columnType }] of fields.entries()) {
+    if (isBinary && (row[1 + ((at + 2) >> 3)]! & (1 << ((at + 2) & 7))) !== 0) continue
+    end += (isBinary ? fixedBytes[columnType] : undefined) ?? prefixedSize(row, end)
+  }
+  return row.subarray(0, end)
+}
+
 function prefixedSize(row: Buffer, start: number): number {
   const first = row[start]!
   if (first <= nullMarker) return first === nullMarker ? 1 : 1 + first

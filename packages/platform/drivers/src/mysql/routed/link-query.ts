@@ -11,7 +11,7 @@ import type {
   Mysql2Packet,
   QueryFactory,
 } from '../mysql2-driver.ts'
-import { assembleMysqlRow, fixedBytes, nullBitmapSize } from './assemble-row.ts'
+import { assembleMysqlRow, fixedBytes, nullBitmapSize, takeCells } from './assemble-row.ts'
 
 export interface Field {
   readonly name: string
@@ -196,7 +196,11 @@ function extendQuery(
       let row: unknown
       try {
         row = this.#isUnparsed
-          ? packet.buffer.subarray(packet.offset, packet.end)
+          ? takeCells(
+              packet.buffer.subarray(packet.offset, packet.end),
+              this.#visibleFields,
+              isBinary,
+            )
           : this._rowParser.next(packet, this.#visibleFields, this.options)
       } catch (error) {
         this.parseFailure ??= { error }
