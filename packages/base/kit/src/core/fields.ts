@@ -50,9 +50,13 @@ export const uint: Field<number> = {
       Number.isSafeInteger(value) && value >= 0,
       'a uint must be a safe integer and not negative',
     )
-    let rest = value
-    for (; rest >= 2 ** 31; rest = Math.floor(rest / 128)) writer.u8(rest | 128)
-    let low = rest | 0
+    let low = value | 0
+    if (value >= 2 ** 28) {
+      // Times and tokens are this large. The rest after four bytes fits into a small integer.
+      writer.u16(0x8080 | ((low & 127) << 8) | ((low >> 7) & 127))
+      writer.u16(0x8080 | (((low >> 14) & 127) << 8) | ((low >> 21) & 127))
+      low = (value / 2 ** 28) | 0
+    }
     for (; low >= 128; low >>= 7) writer.u8(low | 128)
     writer.u8(low)
   },
