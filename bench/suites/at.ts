@@ -106,8 +106,8 @@ async function startJava(
   const client = stack.adopt(await startJavaAtClient(address, database), (one) => one.stop())
   return {
     names: { system: 'seata-all in Java', version: javaClientVersion, ours: false },
-    // A JVM needs this much load until most of its code is compiled.
-    warmUpMs: 20_000,
+    // A JVM compiles its code much later than V8.
+    warmUpMs: 50_000,
     measureTurn: (turn) => client.measure(turn),
   }
 }
