@@ -39,7 +39,7 @@ export function watchSockets(port: number): SocketWatch {
       if (watches.size === 0) unsubscribe('net.client.socket', onSocket)
       // pg ends its socket in the callback of its last write.
       await setImmediate()
-      const closing = [...sockets].filter((socket) => socket.writableEnded)
+      const closing = [...sockets].filter((socket) => socket.writableEnded && !socket.closed)
       const closed = closing.map((socket) => new Promise((done) => socket.once('close', done)))
       const { promise: late, resolve } = Promise.withResolvers<void>()
       const timer = setTimeout(resolve, maxWaitMs)
