@@ -81,6 +81,9 @@ function listOldColumns({ plan, recorded }: StatementParts): readonly Column[] {
   return plan.verb === 'UPDATE' ? recorded.filter(({ isPrimaryKey }) => !isPrimaryKey) : []
 }
 
+/** False if a cancelled BEGIN has separated an INSERT from its settings, and from the check after it. */
+const hasSettingsSql = "pg_catalog.current_setting('lock_timeout') = '20ms'"
+
 function changeSql(parts: StatementParts): string {
   const { plan, form, table, recorded } = parts
   const { alias, condition } = form
@@ -96,7 +99,7 @@ function changeSql(parts: StatementParts): string {
   const list = [...form.returning, ...images.map((image, i) => `${image} AS ${cell(i)}`)].join(', ')
   const row = `FROM ${table.fromSql} WHERE ${hasKeySql(parts)}`
   if (plan.verb === 'INSERT')
-    return `${start} WHERE NOT EXISTS (SELECT ${row}) AND ${mayWriteSql(parts)} RETURNING ${list}`
+    return `${start} WHERE NOT EXISTS (SELECT ${row}) AND ${hasSettingsSql} AND ${mayWriteSql(parts)} RETURNING ${list}`
   const cells = before.map((column, i) => `, ${nameOf(column)} AS ${cell(i)}`).join('')
   return (
     `${start} ${isUpdate ? 'FROM' : 'USING'} (SELECT ctid AS "settee:ctid"${cells} ${row} AND ` +
