@@ -181,6 +181,17 @@ export function createUndoTable(name: string): UndoTable {
   }
 }
 
+/**
+ * In a table that was translated from MySQL, the column may be text. It then holds either the bytes
+ * or their printed form, by the writer's `bytea_output`. NULL means that it could be either.
+ */
+const logBase64Sql = `encode(CASE
+  WHEN pg_typeof(rollback_info) NOT IN ('text'::regtype, 'varchar'::regtype)
+    OR starts_with(rollback_info::text, chr(92) || 'x') THEN rollback_info::bytea
+  WHEN translate(rollback_info::text, chr(92), chr(1)) !~ format('%1$s[%1$s0-3]', chr(1))
+    THEN convert_to(rollback_info::text, 'UTF8')
+END, 'base64')`
+
 async function selectRow(
   client: Connection,
   table: string,
@@ -188,8 +199,8 @@ async function selectRow(
 ): Promise<PostgresUndoRow | undefined> {
   const { rows } = await client.query({
     text:
-      `SELECT context, encode(rollback_info, 'base64') AS rollback_info, log_status, ` +
-      `(SELECT encode(rollback_info, 'base64') FROM ${table} WHERE xid = $2 ` +
+      `SELECT context, ${logBase64Sql} AS rollback_info, log_status, ` +
+      `(SELECT ${logBase64Sql} FROM ${table} WHERE xid = $2 ` +
       `AND context = '${triggerValuesContext}' LIMIT 1) AS trigger_values ` +
       `FROM ${table} WHERE branch_id = $1 AND xid = $2 FOR UPDATE`,
     values: [String(branchId), xid],
@@ -197,7 +208,7 @@ async function selectRow(
   const row = rows[0] as
     | {
         context: string
-        rollback_info: string
+        rollback_info: string | null
         log_status: number | string
         trigger_values: string | null
       }
@@ -211,6 +222,10 @@ async function selectRow(
     ) as string[],
     async readLog() {
       checkNotSplit(context)
+      if (rollback_info === null) {
+        const message = `${table}.rollback_info is text, in which backslashes are ambiguous; convert it to bytea`
+        throw txError('SETTEE_TX_UNSUPPORTED_SQL', message)
+      }
       return { context, bytes: Buffer.from(rollback_info, 'base64') }
     },
   }

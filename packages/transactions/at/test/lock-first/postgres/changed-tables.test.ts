@@ -1,6 +1,7 @@
 /** A table or session that changes after its statement has been prepared. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { createUndoTable } from '../../../src/postgres/undo-table.ts'
 import { accounts, add, drivers, missed, useDatabase, type Fixture } from './fixture.ts'
 
 const schema = `${accounts}; ALTER TABLE account ADD at timestamp, ADD memo int;
@@ -104,6 +105,30 @@ describe('lock first on a PostgreSQL table that has changed', () => {
       { code: 'SETTEE_TX_UNSUPPORTED_SQL' },
     )
     assert.deepEqual(await dump(f), earlier)
+  })
+
+  for (const driver of drivers) {
+    test(`${driver}: an undo log in a text column is rolled back`, async (t) => {
+      const f = await open(t, { driver })
+      await f.plain.query('ALTER TABLE undo_log ALTER rollback_info TYPE text')
+      const note = '"é\n'
+      await f.plain.query('UPDATE account SET note = $1', [note])
+      await f.undo(async () => {
+        for (const id of [1, 2, 3])
+          await f.query("UPDATE account SET note = '' WHERE id = $1", [id])
+        await f.query("UPDATE account SET note = '' WHERE id > 3")
+      })
+      assert.deepEqual((await f.plain.query('SELECT DISTINCT note FROM account')).rows, [{ note }])
+    })
+  }
+
+  test('an ambiguous undo log in a text column is not applied', async (t) => {
+    const { plain } = await open(t)
+    await plain.query(`ALTER TABLE undo_log ALTER rollback_info TYPE text; SET bytea_output = escape;
+      INSERT INTO undo_log VALUES (1, 1, 'x', '', convert_to('"a\\nb"', 'UTF8'), 0, now(), now())`)
+    const row = await createUndoTable('undo_log').select(plain, { xid: 'x', branchId: 1 })
+    await assert.rejects(row!.readLog(), /convert it to bytea/)
+    await plain.query('DELETE FROM undo_log')
   })
 
   test('a session that prints lossy values is refused', async (t) => {
