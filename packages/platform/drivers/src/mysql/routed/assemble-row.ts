@@ -71,10 +71,11 @@ function findCell(
 
 /** Cuts a row off after the cells of `fields`, so that a copy of it has no hidden cells. */
 export function takeCells(
-  row: Buffer,
+  packet: { readonly buffer: Buffer; readonly offset: number; readonly end: number },
   fields: readonly { readonly columnType: number }[],
   isBinary: boolean,
 ): Buffer {
+  const row = packet.buffer.subarray(packet.offset, packet.end)
   let end = isBinary ? 1 + nullBitmapSize(fields.length) : 0
   for (const [at, { columnType }] of fields.entries()) {
     if (isBinary && (row[1 + ((at + 2) >> 3)]! & (1 << ((at + 2) & 7))) !== 0) continue

@@ -196,11 +196,7 @@ function extendQuery(
       let row: unknown
       try {
         row = this.#isUnparsed
-          ? takeCells(
-              packet.buffer.subarray(packet.offset, packet.end),
-              this.#visibleFields,
-              isBinary,
-            )
+          ? takeCells(packet, this.#visibleFields, isBinary)
           : this._rowParser.next(packet, this.#visibleFields, this.options)
       } catch (error) {
         this.parseFailure ??= { error }
