@@ -4,7 +4,8 @@ import { messageOf } from '@settee/kit/internal'
 import type { DatabaseResource, Resource } from '@settee/tx/internal/resource'
 import type { BranchEnvironment } from './branch.ts'
 import type { DirtyReport } from './dirty-report.ts'
-import { undoBranch, type UndoDialect } from './undo-branch.ts'
+import { loadUndo } from './load-undo.ts'
+import type { UndoDialect } from './undo-branch.ts'
 import { watchUndoLog } from './watch.ts'
 
 interface DatabaseParts extends Pick<DatabaseResource, 'identity' | 'formerResourceId'> {
@@ -43,8 +44,13 @@ export function withIdentity(resource: Resource, parts: DatabaseParts): Database
         if (denial !== undefined) throw denial
         parts.onDirty?.(report)
       }
-      const undo = () =>
-        undoBranch(environment, createDialect(denials), { xid, branchId }, { onDirty, choice })
+      const undo = async () =>
+        (await loadUndo()).undoBranch(
+          environment,
+          createDialect(denials),
+          { xid, branchId },
+          { onDirty, choice },
+        )
       return watchUndoLog(environment, 'apply', () => runOutside(undo))
     },
   }

@@ -30,7 +30,8 @@ import type { DirtyReport } from './dirty-report.ts'
 import { createLockFirst } from './lock-first.ts'
 import { OutsideWriteMonitor, type OutsideOptions } from './outside-writes.ts'
 import type { SeataNamespace } from './undo/jackson-codec.ts'
-import { describeBranch, undoBranch, type UndoDialect } from './undo-branch.ts'
+import { loadUndo } from './load-undo.ts'
+import type { UndoDialect } from './undo-branch.ts'
 import { createUndoDeletion, maxDeletionBatch } from './undo-deletion.ts'
 import type { BranchKey } from './undo/undo-log.ts'
 import { createWatch, watchPhaseTwo } from './watch.ts'
@@ -224,7 +225,9 @@ export function createAtResource(
       return BranchStatus.PhaseTwo_Committed
     },
     rollbackBranch: (xid, branchId, choice) =>
-      runOutside(() => undoBranch(environment, dialect, { xid, branchId }, { onDirty, choice })),
+      runOutside(async () =>
+        (await loadUndo()).undoBranch(environment, dialect, { xid, branchId }, { onDirty, choice }),
+      ),
     deleteUndoLogs: (saveDays) =>
       runOutside(async () => {
         let deleted = maxDeletionBatch
@@ -234,7 +237,9 @@ export function createAtResource(
       }),
     findUndoLogs: (ageMs, limit) => runOutside(() => undoRows.find(ageMs, limit)),
     describeBranch: (xid, branchId) =>
-      runOutside(() => describeBranch(environment, dialect, { xid, branchId })),
+      runOutside(async () =>
+        (await loadUndo()).describeBranch(environment, dialect, { xid, branchId }),
+      ),
     async close() {
       await deletion.close()
       await end?.()

@@ -33,8 +33,8 @@ const postingsOf = (id: number): [number, number][] => [
 async function queryOnce(url: string, text: string): Promise<unknown[]> {
   const client = new pg.Client(url).on('error', () => {})
   await client.connect()
-  const { rows = [] } = await client.query({ text, rowMode: 'array' }).finally(() => client.end())
-  return rows.flat()
+  const result = await client.query({ text, rowMode: 'array' }).finally(() => client.end())
+  return Array.isArray(result) ? [] : result.rows.flat()
 }
 
 async function openBank(t: TestContext, driver: string, url: string, options: PostgresAtOptions) {
