@@ -37,7 +37,7 @@ test('one bad value refuses the whole change, and a secret is not quoted', async
   const { all, settings, told: notified } = await start(t)
   for (const [key, text, message] of [
     ['shop.limit', 'many', /must be a whole number/],
-    ['shop.limit', '101', /shop.limit: .*<=100/],
+    ['shop.limit', '101', /shop.limit: must be at most 100, not 101/],
     ['shop.prices', '[', /must be JSON/],
     ['shop.prices', '["a"]', /shop.prices\[0\]/],
     ['shop.key', 'wrong', /^shop.key does not fit its schema$/],
