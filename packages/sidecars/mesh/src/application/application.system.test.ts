@@ -5,6 +5,7 @@ import { connect as dial, createServer } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { test, type TestContext } from 'node:test'
+import { freePort } from '@settee/databases/free-port'
 import { createRpcClient } from '@settee/rpc'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
@@ -29,7 +30,8 @@ const published = { serviceName: 'shop.Bank:1.0', protocolType: 'bolt' }
 async function setUp(t: TestContext) {
   const { url } = await startRegistry(t)
   const server = createServer((socket) => socket.on('error', () => {}).resume())
-  const port = await listenFor(t, server)
+  // While the server is closed, the system could give an ephemeral port to another listener.
+  const port = await listenFor(t, server, await freePort())
   const lists = await follow(t, url, dataId)
   const dir = createTemporaryFolder(t)
   const untilListed = (count: number) => until(() => lists.at(-1)?.length === count)

@@ -91,9 +91,9 @@ export async function startSidecar(
 }
 
 /** Listens on a free loopback port until the test ends. */
-export async function listenFor(t: TestContext, server: Server): Promise<number> {
+export async function listenFor(t: TestContext, server: Server, port = 0): Promise<number> {
   server.on('connection', (socket) => t.after(() => socket.destroy()))
   t.after(() => void server.close())
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await once(server.listen(port, '127.0.0.1'), 'listening')
   return (server.address() as AddressInfo).port
 }
