@@ -125,7 +125,7 @@ describe('lock first on a PostgreSQL table that has changed', () => {
   test('an ambiguous undo log in a text column is not applied', async (t) => {
     const { plain } = await open(t)
     await plain.query(`ALTER TABLE undo_log ALTER rollback_info TYPE text; SET bytea_output = escape;
-      INSERT INTO undo_log VALUES (1, 1, 'x', '', convert_to('"a\\nb"', 'UTF8'), 0, now(), now())`)
+      INSERT INTO undo_log VALUES (1, 1, 'x', 'serializer=jackson', convert_to('"a\\nb"', 'UTF8'), 0, now(), now())`)
     const row = await createUndoTable('undo_log').select(plain, { xid: 'x', branchId: 1 })
     await assert.rejects(row!.readLog(), /convert it to bytea/)
     await plain.query('DELETE FROM undo_log')

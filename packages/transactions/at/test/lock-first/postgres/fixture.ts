@@ -46,7 +46,7 @@ async function createFixture(t: TestContext, server: SharedServer, options: Opti
   await plain.query(`DROP SCHEMA IF EXISTS public, other CASCADE; CREATE SCHEMA public;
     ${postgresUndoLogDdl()} ${schema}`)
   const address = given ?? (await startCoordinator(t))
-  const wire = await startWire(t, server.port)
+  const wire = await startWire(t, server.port, driver === 'pg' ? '' : 'COMMIT\0')
   const url = Object.assign(new URL(server.url), { port: wire.port }).href
   const config = { connectionString: url, max: 1 }
   const pools = [new pg.Pool(config), new pg.Pool({ ...config, max: 4 })]
@@ -145,8 +145,11 @@ export interface HeldWrite {
   deliver(): Promise<void>
 }
 
-/** A relay to the database, which can hold back a statement. */
-async function startWire(t: TestContext, port: number) {
+/**
+ * A relay to the database, which can hold back a statement.
+ * @param pipelineEnd is in the last write of a pipeline that the driver may split.
+ */
+async function startWire(t: TestContext, port: number, pipelineEnd: string) {
   const idle = Buffer.from('Z\0\0\0\u0005I')
   let wanted: { text: string; resolve: (write: HeldWrite) => void } | undefined
   const held = new Map<object, Buffer[]>()
@@ -165,14 +168,13 @@ async function startWire(t: TestContext, port: number) {
       target.on('close', () => client.destroySoon())
     },
     filterRequest(bytes, { client, target }) {
-      if (wanted !== undefined && bytes.includes(wanted.text)) {
-        held.set(client, [])
+      if (wanted !== undefined && bytes.includes(wanted.text)) held.set(client, [])
+      if (wanted !== undefined && held.has(client) && bytes.includes(pipelineEnd)) {
         const deliver = (): Promise<void> =>
           new Promise((resolve) => {
             target.on('data', (response: Buffer) => response.includes(idle) && resolve())
             target.write(Buffer.concat(held.get(client)!))
           })
-        // The driver may send the rest of its pipeline in this turn of the event loop.
         setImmediate(wanted.resolve, { disconnect: () => client.destroy(), deliver })
         wanted = undefined
       }
