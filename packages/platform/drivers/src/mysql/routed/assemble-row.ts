@@ -62,7 +62,7 @@ function findCell(
 ): Buffer | null {
   let start = binaryTypes ? 1 + nullBitmapSize(binaryTypes.length) : 0
   for (let at = 0; ; at++) {
-    const isNull = binaryTypes && (row[1 + ((at + 2) >> 3)]! & (1 << ((at + 2) & 7))) !== 0
+    const isNull = binaryTypes && hasNullBit(row, at)
     const size = isNull ? 0 : (fixedBytes[binaryTypes?.[at] ?? -1] ?? prefixedSize(row, start))
     if (at === index) return isNull ? null : row.subarray(start, start + size)
     start += size
@@ -78,10 +78,15 @@ export function takeCells(
   const row = packet.buffer.subarray(packet.offset, packet.end)
   let end = isBinary ? 1 + nullBitmapSize(fields.length) : 0
   for (const [at, { columnType }] of fields.entries()) {
-    if (isBinary && (row[1 + ((at + 2) >> 3)]! & (1 << ((at + 2) & 7))) !== 0) continue
+    if (isBinary && hasNullBit(row, at)) continue
     end += (isBinary ? fixedBytes[columnType] : undefined) ?? prefixedSize(row, end)
   }
   return row.subarray(0, end)
+}
+
+/** In a binary row, the NULL bitmap starts at the third bit of the second byte. */
+function hasNullBit(row: Buffer, index: number): boolean {
+  return (row[1 + ((index + 2) >> 3)]! & (1 << ((index + 2) & 7))) !== 0
 }
 
 function prefixedSize(row: Buffer, start: number): number {
