@@ -44,7 +44,7 @@ check_authority() {
   [ -f node/ca.crt ] || refuse 'node/ca.crt is missing; copy it back from a node'
   [ -f ca.key ] || refuse 'ca.key is missing, and a new authority would lock every service out.' \
     'Run this in the folder that has ca.key. If the key is lost, change the authority as' \
-    'docs/reference/tls.md describes'
+    'docs/reference/security/tls.md describes'
   [ "$(openssl pkey -in ca.key -pubout)" = "$(openssl x509 -in node/ca.crt -noout -pubkey)" ] ||
     refuse 'ca.key is not the key of the first certificate in node/ca.crt'
 }
@@ -66,7 +66,7 @@ issue() {
     -addext extendedKeyUsage=serverAuth,clientAuth -addext "subjectAltName=$names"
   openssl x509 -in node/ca.crt -noout -text | grep -q 'Key Usage' ||
     echo 'Strict clients reject this authority, because it has no key usage extension.' \
-      'To change it, see docs/reference/tls.md.' >&2
+      'To change it, see docs/reference/security/tls.md.' >&2
 }
 
 # The mode of the folder keeps other users out. Its files are world-readable, because containers run

@@ -110,7 +110,7 @@ const steps: readonly Step[] = [
   tidy('error codes', 'give each error a code of its own', checkErrorCodes),
   tidy(
     'file readers',
-    'see docs/reference/files.md; text-rules.ts describes the exceptions',
+    'see docs/reference/configuration/files.md; text-rules.ts describes the exceptions',
     checkFileReaders,
   ),
   tidy('terminal output', "users' text must not control a terminal", checkTerminalWriters),

@@ -22,7 +22,7 @@ interface OwnReader {
   readonly isRaw?: boolean
 }
 
-/** The signs that a file reads users' input itself, and so by other rules than docs/reference/files.md. */
+/** The signs that a file reads users' input itself, and so by other rules than docs/reference/configuration/files.md. */
 const ownReaders: readonly OwnReader[] = [
   {
     // Node's own decoding replaces invalid bytes without notice, and keeps a byte order mark.

@@ -99,7 +99,7 @@ extraVolumeMounts: []
 
 storage:
   # Whether the nodes have no volumes. The messages are then in the journal's database, and a
-  # pod loses its traces when it is replaced. See docs/reference/diskless.md.
+  # pod loses its traces when it is replaced. See docs/reference/deployment/options.md.
   diskless: false
   # Confirms that "settee mq move --to database" has succeeded, so that a release may drop its volumes.
   messagesMoved: false

@@ -1,4 +1,4 @@
-/** How far nodes without a folder detect lost commits: the table in docs/reference/diskless.md. */
+/** How far nodes without a folder detect lost commits: the table in docs/reference/deployment/options.md. */
 import assert from 'node:assert/strict'
 import { after, test, type TestContext } from 'node:test'
 import { createApp, defineModule } from '@settee/boot'

@@ -19,7 +19,7 @@ import { portOf, TestAuthority } from './support/authority.ts'
 const root = join(import.meta.dirname, '../../../..')
 const pages = [
   read('docs/{,zh/}operations/{deploy,sizing,monitoring,backup,failures}.md'),
-  read('docs/reference/{deployment-options,journal-database,upgrades,failure-cases}.md'),
+  read('docs/reference/{deployment/{options,journal-database,failure-cases},upgrades}.md'),
 ].join('\n')
 const all = pages + read('deploy/{Dockerfile,*.*,kubernetes/*,systemd/*}')
 const { settings } = createControlPlane()

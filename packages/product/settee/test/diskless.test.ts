@@ -16,7 +16,7 @@ import { callCommand } from './support/call-command.ts'
 import { createDatabase, startShop } from './support/embedded-move.ts'
 import { approved, invoice, notes, payout } from './support/embedded-shop.ts'
 
-const manual = readFileSync(join(root, 'docs/reference/diskless.md'), 'utf8')
+const manual = readFileSync(join(root, 'docs/reference/deployment/options.md'), 'utf8')
 const listedPatterns = /^## Local files$(.*?)^## /ms
   .exec(manual)![1]!
   .match(/^\| `[^|]+/gm)!

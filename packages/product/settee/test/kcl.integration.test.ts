@@ -89,7 +89,7 @@ const isValidJson = (kind: Kind, document: object): boolean =>
 function findSamples(): [Kind, object][] {
   const read = (path: string): string => readFileSync(join(root, path), 'utf8')
   const blocks = globSync(
-    'docs/{sidecar/*,gateway/*,operations/security,reference/access-rules}.md',
+    'docs/{sidecar/*,gateway/*,operations/security,reference/security/access-rules}.md',
     { cwd: root },
   ).flatMap((path) =>
     Array.from(read(path).matchAll(/^```yaml.*\n([^]*?)^```/gm), (match) => match[1]!),

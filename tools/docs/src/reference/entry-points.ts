@@ -80,7 +80,7 @@ function renderIndex(api: PublicApi): string {
     'Entry points',
     'These entry points are the public API of Settee. A program that uses them keeps working in every later release. Most applications need only `settee`, `settee/testing`, and the entry point for their database.',
     renderTable(['Entry point', 'Purpose'], rows),
-    'Where a page names `@settee/NAME`, import `settee/NAME`, unless you have installed the [separate packages](packaging.md#separate-packages). `settee/bin` is the file of the `settee` command, for a program that starts it as a child process.',
+    'Where a page names `@settee/NAME`, import `settee/NAME`, unless you have installed the [separate packages](applications/packaging.md#separate-packages). `settee/bin` is the file of the `settee` command, for a program that starts it as a child process.',
     '## Deprecated entry points',
     'Earlier releases also published the entry points below. They keep working with the names that they had in 0.2.0, but get no new ones, and your editor marks their names as deprecated. If a supported entry point exports the same name, the mark says which.',
     `${deprecated.map(code).join(', ')}.`,

@@ -1,5 +1,5 @@
 /**
- * The one reader of the JSON and YAML that users write; docs/reference/files.md has the rules.
+ * The one reader of the JSON and YAML that users write; docs/reference/configuration/files.md has the rules.
  *
  *     bytes ─► decodeText ─► JSON or YAML parser ─► values with Literals ─► resolveLiterals
  */

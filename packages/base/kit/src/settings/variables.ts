@@ -1,4 +1,4 @@
-/** The one reader of environment variables; docs/reference/files.md has the rules. */
+/** The one reader of environment variables; docs/reference/configuration/files.md has the rules. */
 
 /** Variables by name, such as `ctx.env`. */
 export type Variables = Readonly<Record<string, string | undefined>>

@@ -35,7 +35,7 @@ export async function prepareTables(pool: PostgresPool, table: string): Promise<
       await query(defineTables(table)[name]!).catch((error: { code?: string }) => {
         if (error.code !== insufficientPrivilege) throw error
         throw incompatible(
-          `${pool.server} lacks "${name}", and this user may not create it (${messageOf(error)}); start once as a user who may, and grant the rights that docs/reference/state-stores.md lists`,
+          `${pool.server} lacks "${name}", and this user may not create it (${messageOf(error)}); start once as a user who may, and grant the rights that docs/reference/data/state.md lists`,
         )
       })
     }
@@ -58,6 +58,6 @@ async function checkTables(query: Query, server: string, table: string): Promise
   if (columns === null || requiredColumns.every((one) => columns.includes(one))) return missing
   const owner = columns.includes('isbinary') ? "Dapr's state.postgresql v1" : 'another program'
   throw incompatible(
-    `the table "${table}" of ${server} has the columns of ${owner}; choose another table name, and copy any values as docs/reference/state-stores.md describes`,
+    `the table "${table}" of ${server} has the columns of ${owner}; choose another table name, and copy any values as docs/reference/data/state.md describes`,
   )
 }

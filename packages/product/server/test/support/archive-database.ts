@@ -26,7 +26,7 @@ export interface TestDatabase {
 }
 
 const manual = readFileSync(
-  new URL('../../../../../docs/reference/archive-sql.md', import.meta.url),
+  new URL('../../../../../docs/reference/monitoring/archive.md', import.meta.url),
   'utf8',
 )
 const settings = {

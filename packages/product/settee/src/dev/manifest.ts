@@ -11,7 +11,7 @@ import {
   readDataFile,
 } from '@settee/kit/internal'
 
-/** One service of the manifest; docs/reference/dev-services.md describes the keys. */
+/** One service of the manifest; docs/reference/applications/dev-services.md describes the keys. */
 export interface ServiceSpec {
   readonly name: string
   /** Exactly one of `main` and `command` is set. */

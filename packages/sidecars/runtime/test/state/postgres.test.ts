@@ -180,7 +180,7 @@ test('PostgreSQL', async (t) => {
 
 function sqlOfGuide(start: string): string {
   const guide = readFileSync(
-    new URL('../../../../../docs/reference/state-stores.md', import.meta.url),
+    new URL('../../../../../docs/reference/data/state.md', import.meta.url),
     'utf8',
   )
   return new RegExp(`\`\`\`sql\n(${start}[^\`]*)`).exec(guide)![1]!

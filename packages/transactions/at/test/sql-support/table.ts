@@ -20,7 +20,7 @@ rollback can restore them. This page lists what happens to each form of SQL. It 
 list that a test runs against PostgreSQL 18, MySQL 8.4, MariaDB 10.11 and the SQLite of Node. For each
 form marked "undone", the test checks that the result equals that of the bare driver, and that a
 rollback restores every table byte for byte. Outside of global transactions nothing is refused for
-these reasons. [Schemas in AT mode](at-schemas.md) has the rules for cascades, triggers and roles.
+these reasons. [Schemas in AT mode](data/at-schemas.md) has the rules for cascades, triggers and roles.
 
 ## How to read the tables
 
@@ -29,7 +29,7 @@ these reasons. [Schemas in AT mode](at-schemas.md) has the rules for cascades, t
   transaction holds one of the rows that it locks.
 - **runs**: the statement changes nothing, and runs as it does without AT mode.
 - **undone with capture**: the statement is undone if the database has the
-  [capture triggers](at-schemas.md#capture-triggers).
+  [capture triggers](data/at-schemas.md#capture-triggers).
 - **refused**: the statement fails. The cell has the reason and the remedy from the error message.
 - **runs, is not undone**: AT mode does not notice these writes, so **they stay after a rollback**.
 - **–**: the database has no such feature.

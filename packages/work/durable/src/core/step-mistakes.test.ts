@@ -51,7 +51,7 @@ it('every error code that is not retryable is either a mistake or listed here as
 })
 
 it('the manual lists exactly the mistakes', () => {
-  const sections = read('step-failures.md').split(/^#+ /m)
+  const sections = read('work/steps.md').split(/^#+ /m)
   for (const [heading, codes] of [
     ['Codes that wait for new code', unretriedMistakes],
     ['Codes that are also retried', retriedMistakes],

@@ -245,7 +245,7 @@ it('a finding in a called machine is reported at the calling state', () => {
 
 it('each rule has its documented severity, and names a state', () => {
   const text = readFileSync(
-    new URL('../../../../../docs/reference/state-language.md', import.meta.url),
+    new URL('../../../../../docs/reference/work/sagas.md', import.meta.url),
     'utf8',
   )
   for (const [rule, [severity, message]] of Object.entries(rules)) {
