@@ -123,8 +123,13 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
       ? { isShippingStuck: !rolling && !isCalm }
       : { settlementCron: '*/10 * * * * ?', bankAnswerMs: 1200 }),
     // Stopping nodes log that their peers are gone, but the JSON summary must be the last line.
-    onProgress: (message) => void (isOver || progress.log(`  ${message}`)),
+    onProgress(message, source) {
+      if (isOnce && source === 'log') progress.defer(message)
+      else if (!isOver) progress.log(`  ${message}`)
+    },
   }
+  process.removeAllListeners('warning')
+  process.on('warning', ({ message }) => options.onProgress(`buyer: ${message}`, 'log'))
   const signal = whenStopRequested(() => progress.log('  Stopping everything'))
   const run = async (shop: Shop): Promise<boolean> =>
     isOnce
@@ -135,9 +140,11 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
   try {
     return (await runShop({ ...options, signal }, describeKills(isOnce, isCalm), run)) ? 0 : 1
   } catch (error) {
+    progress.end()
     // A failure after a stop request is caused by that request.
-    if (!signal.aborted) throw error
-    return interruptedExitCode
+    if (signal.aborted) return interruptedExitCode
+    progress.printDeferred()
+    throw error
   }
 }
 

@@ -11,7 +11,7 @@ import { messageOf } from '@settee/kit'
 import { token } from './call-api.ts'
 import { setSynchronous } from './failover/journal-servers.ts'
 import { openNetwork, type Network } from './nodes/network.ts'
-import { startProcess, type RunningProcess } from './processes.ts'
+import { startProcess, type Reporter, type RunningProcess } from './processes.ts'
 
 export interface ControlPlaneOptions {
   /** The ports of the first node. Each further node adds 10. 0 means any free port. */
@@ -35,7 +35,7 @@ export interface ControlPlaneOptions {
   /** Whether the old primary returns after a promotion. It needs a `sync` standby. Default false. */
   readonly failover?: boolean
   /** Receives progress messages. */
-  readonly onProgress: (message: string) => void
+  readonly onProgress: Reporter
   /** Aborts the startup. After the startup, use `stop`. */
   readonly signal?: AbortSignal
 }

@@ -3,10 +3,8 @@
  * the data. The last line of output is a JSON summary. The run succeeds only if every invariant
  * holds.
  */
-import { printable } from '@settee/kit'
-import { formatTable } from 'settee/table'
-import { auditSettlement, auditAfterCleanup, type Audit, type SettlementAudit } from './audit.ts'
-import { Workload, wrongPrice, type WorkloadOptions } from './workload.ts'
+import { auditSettlement, auditAfterCleanup, type Audit } from './audit.ts'
+import { Workload, type WorkloadOptions } from './workload.ts'
 import {
   injectSingleNodeFaults,
   injectNodeFaults,
@@ -16,10 +14,11 @@ import {
 import { Failover } from './failover/scenario.ts'
 import { Faults } from './nodes/faults.ts'
 import { auditDeliveries, auditPayments, waitForDeliveries } from './external-audit.ts'
-import { refused, Sale } from './sale.ts'
-import { checkNone, type Check, type CheckResults } from './checks.ts'
-import { waitForPendingWork, type PendingWork } from './pending-work.ts'
+import { Sale } from './sale.ts'
+import { checkNone, type CheckResults } from './checks.ts'
+import { waitForPendingWork } from './pending-work.ts'
 import { auditPoints } from './points-audit.ts'
+import { report } from './report.ts'
 import type { Shop, Victim } from './shop.ts'
 import { checkTakeover, settleAll } from './takeover.ts'
 import type { ProgressLine } from './terminal.ts'
@@ -45,17 +44,18 @@ export async function runOnce(
   const workload = new Workload(shop, sale, options, progress)
   const nodes = shop.controlPlane.nodes.length
   const { faults, failover } = createClusterFaults(shop, options, progress)
+  progress.update('[1/4] buying')
   await faults?.whenHealthy()
   await faults?.checkPartitions()
   const buying = workload.during(injectFaults(workload, faults, options, failover), faults?.gaps)
   const restarts = [upgradeMesh(workload, progress), killPoints(workload, options)]
   const [{ faultResult, ...changed }] = await Promise.all([buying, Promise.all(restarts)])
-  progress.update('rolling out a bad flow rule')
+  progress.update('[2/4] rolling out a bad rate limit, which Settee must roll back')
   const rollout = await sale.rollOutBadRule()
   const settings = { ...changed, rollout, appliedCount: await sale.countApplied() }
   const showWaiting = (what: string): void => {
     options.signal.throwIfAborted()
-    progress.update(`waiting: ${what}`)
+    progress.update(`[3/4] waiting: ${what}`)
   }
   showWaiting('the last returns and invoices are in progress')
   const [invoices] = await Promise.all([workload.invoices.close(), workload.returns.whenEnded()])
@@ -81,29 +81,34 @@ export async function runOnce(
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
+  progress.update('[4/4] auditing the databases')
   const optional = await checkOptionalParts(workload, audit, traces, faults, failover)
   progress.end()
-  return report({
-    workload,
-    faultResult: {
-      checks: [...faultResult.checks, ...(faults?.checks ?? []), ...optional.checks],
-      counts: {
-        ...(faults && { nodes, ...faults.counts, longestGapMs: faults.gaps.longestMs }),
-        ...faultResult.counts,
-        ...optional.counts,
+  return report(
+    {
+      workload,
+      faultResult: {
+        checks: [...faultResult.checks, ...(faults?.checks ?? []), ...optional.checks],
+        counts: {
+          ...(faults && { nodes, ...faults.counts, longestGapMs: faults.gaps.longestMs }),
+          ...faultResult.counts,
+          ...optional.counts,
+        },
       },
+      omissions: faults?.omissions ?? [],
+      pending,
+      audit,
+      settlement,
+      external,
+      returns: await workload.returns.audit(),
+      invoices,
+      traces,
+      settings,
+      startedMs,
+      isCalm: options.isCalm,
     },
-    omissions: faults?.omissions ?? [],
-    pending,
-    audit,
-    settlement,
-    external,
-    returns: await workload.returns.audit(),
-    invoices,
-    traces,
-    settings,
-    startedMs,
-  })
+    progress,
+  )
 }
 
 /** Returns neither for one node that keeps its journal in files. */
@@ -218,147 +223,4 @@ async function checkExternal(shop: Shop, signal: AbortSignal): Promise<CheckResu
       ],
     ],
   }
-}
-
-interface Findings {
-  readonly workload: Workload
-  readonly faultResult: CheckResults
-  readonly omissions: readonly string[]
-  readonly pending: PendingWork
-  readonly audit: Audit
-  readonly settlement: SettlementAudit & { readonly takeover: readonly Check[] }
-  readonly external: CheckResults
-  readonly returns: CheckResults
-  readonly invoices: CheckResults
-  readonly traces: TraceAudit
-  readonly settings: { price: Check; burst: Check; rollout: Check; appliedCount: number }
-  readonly startedMs: number
-}
-
-function report(findings: Findings): boolean {
-  const { pending, audit, traces, startedMs } = findings
-  const { outcomes, killed, bought, confirmed } = findings.workload
-  const { price, burst, rollout, appliedCount } = findings.settings
-  const { setteeServices, javaAccount } = findings.workload.shop
-  const javaCalls = javaAccount?.callCount
-  const affectedCount = (outcomes.get(refused) ?? 0) + (outcomes.get(wrongPrice) ?? 0)
-  const purchases = bought.length
-  const committed = audit.xidOfOrder.size
-  const shards = audit.orderCounts.length > 1 ? audit.orderCounts : undefined
-  const checks: readonly Check[] = [
-    ['purchases', String(purchases), true],
-    ['committed', String(committed), committed > 0],
-    ...(shards ? [['orders on each shard', shards.join(' + '), true] as const] : []),
-    ['rolled back', String(purchases - committed), true],
-    // Every purchase that was confirmed to its caller must have an order.
-    ['confirmed to the buyer', String(confirmed.size), confirmed.isSubsetOf(audit.xidOfOrder)],
-    ['transactions in doubt', String(pending.openCount), pending.openCount === 0],
-    ['transactions that need an operator', String(pending.failedCount), pending.failedCount === 0],
-    ['partly written orders', audit.halfDone.join(', ') || '0', audit.halfDone.length === 0],
-    ['stock and money conserved', audit.isConserved ? 'yes' : 'NO', audit.isConserved],
-    ...checkStock(findings),
-    ['undo rows left', String(audit.undoRowCount), audit.undoRowCount === 0],
-    ['global locks left', String(pending.lockCount), pending.lockCount === 0],
-    ...checkJava(javaCalls, committed),
-    ...checkMessages(findings),
-    ...checkSettlement(findings),
-    ...findings.external.checks,
-    ...findings.returns.checks,
-    ...findings.invoices.checks,
-    ['complete traces', describeTraces(traces), traces.firstGap === undefined],
-    ['killed and restarted', killed.join(', ') || 'nobody', true],
-    price,
-    [
-      'instances that applied the sale',
-      String(appliedCount),
-      appliedCount === setteeServices.length,
-    ],
-    burst,
-    ['buyers throttled or overcharged', String(affectedCount), affectedCount === 0],
-    rollout,
-    ...findings.faultResult.checks,
-  ]
-  printTable(checks, findings)
-  print(
-    JSON.stringify({
-      purchases,
-      committed,
-      rolledBack: purchases - committed - pending.openCount,
-      inDoubt: pending.openCount,
-      conserved: audit.isConserved && audit.halfDone.length === 0,
-      undoRows: audit.undoRowCount,
-      locks: pending.lockCount,
-      shards: shards?.filter((count) => count > 0).length,
-      javaCalls,
-      shipped: audit.shippedCount,
-      settled: findings.settlement.settledCount,
-      ...findings.external.counts,
-      ...findings.returns.counts,
-      ...findings.invoices.counts,
-      traces: traces.completeCount,
-      settingsApplied: appliedCount,
-      rolloutTakenBack: rollout[2],
-      burstContained: burst[2] && !outcomes.has(refused),
-      killed,
-      ...findings.faultResult.counts,
-      seconds: Number(((performance.now() - startedMs) / 1000).toFixed(1)),
-    }),
-  )
-  return checks.every(([, , holds]) => holds)
-}
-
-function printTable(checks: readonly Check[], { workload, audit, omissions }: Findings): void {
-  const rows = checks.map(([name, value, holds]) => [holds ? '✓' : '✗', name, value])
-  print(`\n${formatTable(['', 'check', 'value'], rows)}\n`)
-  const failures = [...workload.outcomes]
-    .filter(([code]) => code !== 'ok')
-    .map(([code, n]) => [code, `${n}`])
-  if (failures.length > 0)
-    print(`${formatTable(['error returned to buyers', 'times'], failures)}\n`)
-  if (audit.markerRowCount > 0) {
-    print(
-      `  ${audit.markerRowCount} marker rows in the undo logs block late writes of killed processes.\n` +
-        '  They hold no data and are deleted after seven days.\n',
-    )
-  }
-  for (const message of omissions) print(`  ${message}\n`)
-}
-
-/** Each committed order has been debited by the Java service. */
-function checkJava(callCount: number | undefined, committedCount: number): readonly Check[] {
-  if (callCount === undefined) return []
-  return [['calls to the Java service', String(callCount), callCount >= committedCount]]
-}
-
-function checkStock({ audit, workload }: Findings): readonly Check[] {
-  const carts = `${audit.checkoutCount} + ${workload.unpaidCartCount}`
-  return [
-    checkNone('carts deleted + restored, by cascade', carts, audit.wrongCarts),
-    checkNone('sold products with updated_at', audit.soldProductCount, audit.unstampedProducts),
-  ]
-}
-
-function checkMessages({ audit, pending }: Findings): readonly Check[] {
-  const { shippedCount, wronglyShipped: wrong } = audit
-  const leftCount = pending.lag + pending.deadCount
-  return [
-    checkNone('shipped once per order', shippedCount, wrong),
-    ['unconsumed messages and dead letters', String(leftCount), leftCount === 0],
-  ]
-}
-
-function checkSettlement({ settlement }: Findings): readonly Check[] {
-  const { settledCount, wronglySettled: wrong, takeover } = settlement
-  return [checkNone('settled once per order', settledCount, wrong), ...takeover]
-}
-
-function describeTraces({ completeCount, cutCount, firstGap }: TraceAudit): string {
-  if (firstGap !== undefined) return `${completeCount}; ${firstGap}`
-  return cutCount === 0
-    ? `${completeCount}`
-    : `${completeCount} (${cutCount} lack spans of killed processes)`
-}
-
-function print(text: string): void {
-  process.stdout.write(`${printable(text)}\n`)
 }

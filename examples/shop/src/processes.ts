@@ -4,6 +4,9 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { ListenerInfo } from '@settee/boot'
 
+/** @param source is `log` for a warning or an error that a process has logged. */
+export type Reporter = (message: string, source?: 'log') => void
+
 export interface ProcessOptions {
   readonly name: string
   readonly script: string
@@ -14,7 +17,7 @@ export interface ProcessOptions {
   /** Stops the process if it is not ready yet. */
   readonly signal?: AbortSignal
   /** Receives each warning and error that the process logs. */
-  readonly onProblem: (message: string) => void
+  readonly onProblem: Reporter
 }
 
 /** What the shop needs of a service's process, in any language. */
@@ -77,7 +80,7 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
   createInterface({ input: child.stderr! }).on('line', (line) => {
     const { level, message } = readLogLine(line)
     if (level === 'warn' || level === 'error')
-      onProblem(`${name}: ${message.replace(startAdvice, '')}`)
+      onProblem(`${name}: ${message.replace(startAdvice, '')}`, 'log')
     if (level === undefined) lastPlainLine = message
     if (level !== 'info') errorOutput = `${errorOutput}${message}\n`.slice(-2000)
   })

@@ -10,7 +10,7 @@ import { promisify } from 'node:util'
 import { freePort } from '@settee/databases/free-port'
 import { messageOf, sleep } from '@settee/kit'
 import { setteeScript, type ControlPlane } from './control-plane.ts'
-import { ProcessFailure, startProcess, type RunningProcess } from './processes.ts'
+import { ProcessFailure, startProcess, type Reporter, type RunningProcess } from './processes.ts'
 import type { ServiceProcess } from './processes.ts'
 
 export interface PythonPointsOptions {
@@ -18,7 +18,7 @@ export interface PythonPointsOptions {
   readonly folder: string
   /** If true, the service drops no responses. */
   readonly isCalm: boolean
-  readonly onProgress: (message: string) => void
+  readonly onProgress: Reporter
 }
 
 /** The Python process and its runtime. */

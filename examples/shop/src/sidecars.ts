@@ -12,13 +12,13 @@ import { sleep } from '@settee/kit'
 import type { ServiceName } from './contracts.ts'
 import { setteeScript, type ControlPlane } from './control-plane.ts'
 import { serviceNames } from './databases.ts'
-import { startProcess, type RunningProcess } from './processes.ts'
+import { startProcess, type Reporter, type RunningProcess } from './processes.ts'
 import type { Check, CheckResults } from './checks.ts'
 
 export interface SidecarsOptions {
   readonly controlPlane: ControlPlane
   readonly folder: string
-  readonly onProgress: (message: string) => void
+  readonly onProgress: Reporter
 }
 
 interface Sidecar {

@@ -150,7 +150,7 @@ export class Workload implements Target {
     }
     this.#doneCount++
     this.#progress.update(
-      `buying   ${bar(this.#doneCount, Math.max(purchases, this.bought.length))}`,
+      `[1/4] buying ${bar(this.#doneCount, Math.max(purchases, this.bought.length))}`,
     )
     this.#nextDone.resolve()
     this.#nextDone = Promise.withResolvers()

@@ -6,6 +6,7 @@ export async function assertRunPasses(db: string, description: RegExp): Promise<
   const { code, output, errors } = await runOnce(`--db ${db}`)
   assert.equal(code, 0, output + errors)
   assert.match(output, description)
+  assert.match(output, /\[1\/4\] buying[^]*\[4\/4\][^]*results of the kills[^]*The audit passed/)
   assert.match(output, /✓ +taken over +attempt \d+, fencing token \d+/)
   assert.match(output, /✓ +carts deleted \+ restored, by cascade +[1-9]/)
   const last = JSON.parse(output.trim().split('\n').at(-1)!) as Record<string, unknown>
