@@ -65,6 +65,9 @@ function projectOf({ directory, manifest }: Workspace): object {
       rootDir: join(home, 'src'),
       outDir: join(home, 'dist'),
       tsBuildInfoFile: join(home, 'dist', '.tsbuildinfo'),
+      stripInternal: true,
+      // Packages use each other's internal members, so only `npm run check` can check the types.
+      noCheck: true,
     },
     include: [join(home, 'src')],
     exclude: unpublished.map((path) => join(home, path.slice(1))),

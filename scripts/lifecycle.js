@@ -41,9 +41,18 @@ function prepareCheckout() {
 function packRoot() {
   if (!isInstalled) run('npm ci --include=dev --include=optional', [], true)
   runScript('scripts/pack/entry-files.ts')
+  reportStep(1, 'Building the console')
   runScript('packages/product/console/src/build-site.ts', '--required')
-  runScript('scripts/build.ts', '--noCheck')
+  reportStep(2, 'Compiling the packages')
+  runScript('scripts/build.ts')
+  reportStep(3, 'Bundling them into one package')
   runScript('scripts/pack/bundle.ts')
+  reportStep(4, 'Writing the tarball')
+}
+
+/** `settee init` shows the lines of this form. */
+function reportStep(number, text) {
+  process.stderr.write(`[${number}/4] ${text}\n`)
 }
 
 function packPackage() {
@@ -55,7 +64,7 @@ function packPackage() {
   if (here === join(root, 'packages', 'product', 'console')) {
     runScript('packages/product/console/src/build-site.ts', '--required')
   }
-  runScript('scripts/build.ts', '--noCheck')
+  runScript('scripts/build.ts')
   copyFileSync(join(root, 'LICENSE'), join(here, 'LICENSE'))
 }
 

@@ -6,22 +6,19 @@
  *     settee beside @settee/NAME    are packed again, one tarball each
  */
 // tidy: decodes its own files
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { cp, mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { findPackageJSON } from 'node:module'
 import { basename, dirname, join } from 'node:path'
 import { cliError } from '@settee/boot/internal/cli'
 import { version } from '@settee/server/internal'
+import { npmPack } from './npm-pack.ts'
 
 const packageDir = join(import.meta.dirname, '..', '..')
 /** The root of a checkout, where this package is `packages/product/settee`. */
 const checkoutDir = join(packageDir, '..', '..', '..')
 /** The root of the single package, where this package is `bundle/settee`. */
 const singlePackageDir = join(packageDir, '..', '..')
-
-/** How much of npm's output is kept for the error, in UTF-16 units. */
-const outputLimitLength = 16_384
 
 interface Manifest {
   readonly name: string
@@ -40,8 +37,8 @@ export async function packSettee(
 ): Promise<ReadonlyMap<string, string>> {
   await mkdir(vendorDir)
   if (packageDir === join(checkoutDir, 'packages', 'product', 'settee') && isBuildable()) {
-    onProgress('Building and packing this checkout for the new project.')
-    await npmPack(checkoutDir, [], vendorDir)
+    onProgress('Building Settee for the new project. The first build takes a few minutes.')
+    await npmPack(checkoutDir, [], vendorDir, onProgress)
     return tarballsOf(['settee'], vendorDir)
   }
   onProgress('Packing this installation of Settee for the new project.')
@@ -50,7 +47,7 @@ export async function packSettee(
   const copiesDir = join(vendorDir, 'copies')
   for (const [name, folder] of folders) await copyPackage(folder, join(copiesDir, name))
   const specs = [...folders.keys()].map((name) => `./${name}`)
-  await npmPack(copiesDir, specs, vendorDir)
+  await npmPack(copiesDir, specs, vendorDir, onProgress)
   await rm(copiesDir, { recursive: true })
   return tarballsOf([...folders.keys()], vendorDir)
 }
@@ -99,41 +96,4 @@ function tarballsOf(names: readonly string[], vendorDir: string): ReadonlyMap<st
       )
     }),
   )
-}
-
-function npmPack(cwd: string, specs: readonly string[], destination: string): Promise<void> {
-  const isWindows = process.platform === 'win32'
-  const child = spawn(isWindows ? 'npm.cmd' : 'npm', ['pack', ...specs], {
-    cwd,
-    env: {
-      ...process.env,
-      npm_config_pack_destination: destination,
-      npm_config_loglevel: 'error',
-      // Overrides the user's setting, because a checkout is built by its scripts.
-      npm_config_ignore_scripts: 'false',
-    },
-    stdio: ['ignore', 'ignore', 'pipe'],
-    shell: isWindows,
-  })
-  let output = ''
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    output = (output + text).slice(-outputLimitLength)
-  })
-  return new Promise((resolve, reject) => {
-    const fail = (text: string, cause?: unknown): void => {
-      const [firstLine] = text.trim().split('\n')
-      const message = `"npm pack" failed in ${cwd}: ${firstLine}`
-      const details = {
-        output: text,
-        /** @deprecated Use `output`. */
-        said: text,
-      }
-      reject(cliError('SETTEE_CLI_PACK_FAILED', message, { cause, details }))
-    }
-    child.once('error', (error) => fail(error.message, error))
-    child.once('close', (code) => {
-      if (code === 0) resolve()
-      else fail(output || `it exited with code ${code}`)
-    })
-  })
 }

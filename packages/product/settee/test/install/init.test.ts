@@ -42,6 +42,10 @@ test('an interrupted init leaves no partly written project', async () => {
 test('init writes a project and prints the next two commands', async () => {
   const ended = await initOnce()
   assertFine(ended)
+  assert.match(
+    ended.stdout,
+    /a few minutes[^]*\[1\/4\] [^]*\[2\/4\] Compiling[^]*\[4\/4\] [^]*Created/,
+  )
   assert.match(ended.stdout, /cd my-shop\n +npm install && npm start\n/)
   assert.match(ended.stdout, /--template NAME:\n\n +minimal .*\n +fastify .*\n +nestjs /)
   const names = await readdir(project)
