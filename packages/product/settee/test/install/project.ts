@@ -1,11 +1,10 @@
 /** Folders outside the checkout, in which commands run as they do for a user. */
 import assert from 'node:assert/strict'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import { createFileOwner } from '@settee/test-support/owner'
+import { createFileOwner, untilExit } from '@settee/test-support/owner'
 import {
   globSync,
   mkdirSync,
-  mkdtempSync,
   readFileSync,
   realpathSync,
   symlinkSync,
@@ -41,7 +40,7 @@ export class Project {
   constructor(folder: string, node: string = process.execPath) {
     this.folder = folder
     mkdirSync(folder, { recursive: true })
-    const programs = mkdtempSync(`${folder}-programs-`)
+    const programs = realpathSync(createTemporaryFolder(untilExit))
     symlinkSync(node, join(programs, 'node'))
     for (const name of ['npm', 'npx', 'git', 'sh', 'env', 'sed', 'dirname', 'uname', 'readlink']) {
       symlinkSync(findProgram(name), join(programs, name))

@@ -8,7 +8,7 @@ import { startPostgres } from '@settee/databases/postgres'
 import { until } from '@settee/test-support/until'
 import pg from 'pg'
 import { start, type Running } from '../process.ts'
-import { Project, version } from './project.ts'
+import { Project } from './project.ts'
 import { isShownOutput, withoutSpace, type CommandStep, type Step } from './tutorial-steps.ts'
 
 const patience = { timeoutMs: 120_000, intervalMs: 100 }
@@ -30,12 +30,13 @@ export class TutorialReader implements AsyncDisposable {
     this.#project = new Project(folder)
   }
 
-  static async create(folder: string, tarball: string): Promise<TutorialReader> {
+  /** The reader starts in `folder`, and creates the project in `shopFolder`. */
+  static async create(folder: string, shopFolder: string): Promise<TutorialReader> {
     const reader = new TutorialReader(folder)
     const [shopPort, httpPort] = [await freePort(), await freePort()]
     reader.#httpPort = httpPort
     reader.#replacements
-      .set(`/path/to/settee-${version}.tgz`, tarball)
+      .set('../shop', shopFolder)
       .set(':3000', `:${shopPort}`)
       .set('PORT=3000', `PORT=${shopPort}`)
       .set(':7091', `:${httpPort}`)
@@ -93,7 +94,7 @@ export class TutorialReader implements AsyncDisposable {
 
   async #runCommand(command: string): Promise<string> {
     if (command.startsWith('cd ')) {
-      this.#project = new Project(join(this.#project.folder, command.slice('cd '.length)))
+      this.#project = new Project(this.#replaceIn(command.slice('cd '.length)))
       return ''
     }
     const url = { SETTEE_URL: `http://127.0.0.1:${this.#httpPort}` }
