@@ -367,7 +367,9 @@ export class CoordinatorNode {
     const known = state.transactions.get(xid) ?? state.endOf(xid)
     const isPending = answer.msg.includes('SETTEE_') || this.shell!.begins.isBeginning(xid)
     const isOpen =
-      answer.type === MessageType.GlobalStatusResult && answer.globalStatus === GlobalStatus.Begin
+      this.shell!.begins.isRecovered(xid) &&
+      answer.type === MessageType.GlobalStatusResult &&
+      answer.globalStatus === GlobalStatus.Begin
     const isHonoured = known ? known.ending?.by !== 'timeout' : isPending || isOpen
     monitor.check(isHonoured, 'a reserved xid counts as begun', answer.msg, xid)
   }
