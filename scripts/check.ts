@@ -17,13 +17,19 @@ import {
 } from './tidy/api-rules.ts'
 import { checkCompatCode } from './tidy/compat-rules.ts'
 import { checkCycles } from './tidy/cycle-rules.ts'
-import { checkLinks, checkMachinePaths, checkTranslations } from './tidy/document-rules.ts'
+import {
+  checkLinks,
+  checkMachinePaths,
+  checkPagePaths,
+  checkTranslations,
+} from './tidy/document-rules.ts'
 import { checkGroups } from './tidy/group-rules.ts'
 import {
   checkBoxes,
   checkCommitHashes,
   checkCoreSize,
   checkManual,
+  checkOldReleases,
   checkTableCells,
   checkTitles,
 } from './tidy/manual-rules.ts'
@@ -116,6 +122,7 @@ const steps: readonly Step[] = [
   tidy('terminal output', "users' text must not control a terminal", checkTerminalWriters),
   tidy('error texts', "a statement's values must not reach logs or incidents", checkErrorTexts),
   tidy('links', 'change the link or the heading', checkLinks),
+  tidy('page paths', 'change the path, or leave a page that points to the new one', checkPagePaths),
   tidy('translations', 'a translation has the headings of its original', checkTranslations),
   tidy('manual', 'see tools/docs/README.md', checkManual),
   tidy(
@@ -126,6 +133,7 @@ const steps: readonly Step[] = [
   tidy('boxes', 'a warning box is only for the loss of data or money', checkBoxes),
   tidy('table cells', 'use a list or a subsection', checkTableCells),
   tidy('commit hashes', 'CHANGELOG.md has the version of each release', checkCommitHashes),
+  tidy('old releases', 'move it to docs/reference/upgrades.md', checkOldReleases),
   tidy('titles', 'say in the title what sets the page apart', checkTitles),
   {
     name: 'reference',

@@ -13,6 +13,8 @@ const siteDirectory = join(rootDirectory, 'tools', 'docs', 'site')
 const pagesDirectory = join(siteDirectory, 'pages')
 const pages = readPages(['docs/**/*.md', '{ARCHITECTURE,CONTRIBUTING,CHANGELOG}.md'])
 const published = new Set(pages.map(({ path }) => path))
+/** Links lead to these pages, but the search does not. */
+const contributorPage = /^(docs\/(internals|contributing)\/|ARCHITECTURE|CONTRIBUTING)/
 const link = /(!?)\[([^\]\n]*)\]\(([^)#\s]*)(#[^)\s]*)?\)/g
 
 rmSync(pagesDirectory, { recursive: true, force: true })
@@ -20,7 +22,8 @@ cpSync(join(rootDirectory, 'docs', 'images'), join(pagesDirectory, 'images'), { 
 for (const page of pages) {
   const file = join(pagesDirectory, sitePathOf(page.path))
   mkdirSync(dirname(file), { recursive: true })
-  writeFileSync(file, convertPage(page))
+  const frontMatter = contributorPage.test(page.path) ? '---\nsearch: false\n---\n' : ''
+  writeFileSync(file, frontMatter + convertPage(page))
 }
 const indexes = pages
   .filter(({ path }) => /^docs\/([^/]+\/)?README\.md$/.test(path))

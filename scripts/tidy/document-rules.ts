@@ -18,6 +18,33 @@ export function checkLinks(repository: Repository): Problem[] {
   return problems
 }
 
+/** The messages and deployment files of published releases name these pages. */
+const releasedPages: readonly string[] = [
+  'docs/operations/backup.md',
+  'docs/operations/deploy-application.md',
+  'docs/operations/deploy.md',
+  'docs/reference/state-stores.md',
+  'docs/reference/stored-formats.md',
+  'docs/reference/tls.md',
+  'docs/runtime/kubernetes.md',
+  'docs/sidecar/interception.md',
+]
+
+/** Every page exists that a shipped file names by its path: in a message, an alert or a comment. */
+export function checkPagePaths(repository: Repository): Problem[] {
+  const shipped = repository.files.filter((path) => /^(packages|deploy|examples)\//.test(path))
+  const texts = new Map(shipped.map((path) => [path, repository.read(path)!]))
+  texts.set('a published release', releasedPages.join(' '))
+  return [...texts].flatMap(([source, text]) =>
+    [...text.matchAll(/\b(docs\/[\w./-]+\.md)(?:#([\p{L}\d_-]+))?/gu)].flatMap(
+      ([mention, page, anchor]) => {
+        const problem = linkProblem(repository, page!, anchor)
+        return problem === undefined ? [] : [`${source} names ${mention}: ${problem}`]
+      },
+    ),
+  )
+}
+
 function linkProblem(
   repository: Repository,
   target: string,

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { checkPagePaths } from './document-rules.ts'
 import {
   checkBoxes,
   checkCommitHashes,
   checkCoreSize,
   checkManual,
+  checkOldReleases,
   checkTableCells,
   checkTitles,
 } from './manual-rules.ts'
@@ -97,4 +99,38 @@ test('two pages of one language do not have the same title', () => {
     'docs/zh/guides/a.md': '# Raft\n',
   })
   assert.deepEqual(problems, ['docs/guides/a.md and docs/raft/c.md have the same title "Raft"'])
+})
+
+test("the contributors' books and a moved page are in no index for users", () => {
+  const problems = problemsOf(checkManual, {
+    'CONTRIBUTING.md': '[Internals](docs/internals/README.md)',
+    'docs/contributing/README.md': '',
+    'docs/internals/README.md': '',
+    'docs/reference/a.md': 'This page has moved to [B](b.md).',
+  })
+  assert.deepEqual(problems, ['CONTRIBUTING.md does not link to docs/contributing/README.md'])
+})
+
+test('only the pages on history and those for contributors name an old release', () => {
+  const problems = problemsOf(checkOldReleases, {
+    'CHANGELOG.md': '## 0.4.0 (not yet released)\n## 0.3.0\n',
+    'docs/guides/a.md': 'It came in 0.3.0.',
+    'docs/guides/b.md': 'settee-0.4.0.tgz, 10.0.3.0 and other@0.3.0',
+    'docs/internals/c.md': '0.3.0',
+    'docs/reference/upgrades.md': '0.3.0',
+  })
+  assert.deepEqual(problems, ['docs/guides/a.md names the old release 0.3.0'])
+})
+
+test('a page that a message names exists, also if the message is of a published release', () => {
+  const problems = problemsOf(checkPagePaths, {
+    'deploy/alerts.yaml': 'See docs/a.md#disk, or docs/a.md#queue.',
+    'docs/a.md': '## Disk',
+    'packages/x/src/errors.ts': "'see docs/b.md.'",
+  })
+  assert.deepEqual(problems.slice(0, 2), [
+    'deploy/alerts.yaml names docs/a.md#queue: docs/a.md has no heading #queue',
+    'packages/x/src/errors.ts names docs/b.md: docs/b.md does not exist',
+  ])
+  assert.match(problems.join(), /a published release names docs\/reference\/tls.md/)
 })

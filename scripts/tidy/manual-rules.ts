@@ -12,6 +12,9 @@ const maxCellLength = 200
 const corePage =
   /^docs\/(README\.md|(start|concepts|guides|operations)\/|reference\/(README|limits|errors)\.md)/
 
+/** CONTRIBUTING.md is the index of these books, and the users' navigation omits them. */
+const contributorPage = /^docs\/(internals|contributing)\//
+
 /** The sections of the manual in which every page has a Chinese translation. */
 const translatedSections = /^docs\/(start|concepts|operations)\//
 
@@ -19,6 +22,7 @@ const translatedSections = /^docs\/(start|concepts|operations)\//
 export function checkManual(repository: Repository): Problem[] {
   return pagesOf(repository)
     .filter(({ path }) => !/^docs\/(zh\/|README\.md)/.test(path))
+    .filter(({ text }) => !text.startsWith('This page has moved to '))
     .flatMap(({ path }) => {
       const index = indexOf(path)
       const link = posix.relative(posix.dirname(index), path)
@@ -38,7 +42,8 @@ function indexOf(path: string): string {
   const [, folder = ''] = path.split('/')
   const bookIndex = `docs/${folder}/README.md`
   const isBook = !/^(start|concepts|guides|operations|.*\.md)$/.test(folder)
-  return isBook && path !== bookIndex ? bookIndex : 'docs/README.md'
+  if (isBook && path !== bookIndex) return bookIndex
+  return contributorPage.test(path) ? 'CONTRIBUTING.md' : 'docs/README.md'
 }
 
 /** The core stays short enough to read. Words are counted as by `wc -w`. */
@@ -104,6 +109,23 @@ export function checkCommitHashes(repository: Repository): Problem[] {
         (hash) => `${path} names the commit ${hash}: name the release by its version`,
       ),
     )
+}
+
+const historyPage = /^docs\/reference\/(upgrades|stored-formats|deprecated)\.md$/
+
+/** Only the pages on upgrades, stored formats and deprecated names tell users of old releases. */
+export function checkOldReleases(repository: Repository): Problem[] {
+  const headings = repository.read('CHANGELOG.md')!.matchAll(/^## (\d+\.\d+\.\d+)/gm)
+  const oldVersions = new Set(Array.from(headings, ([, version]) => version!).slice(1))
+  return pagesOf(repository)
+    .filter(({ path }) => !contributorPage.test(path) && !historyPage.test(path))
+    .flatMap(({ path, text }) => {
+      const versions = new Set(text.match(/(?<![\w.@^/])\d+(\.\d+)+/g))
+      return Array.from(
+        versions.intersection(oldVersions),
+        (version) => `${path} names the old release ${version}`,
+      )
+    })
 }
 
 /** No two pages of one language have the same title. */

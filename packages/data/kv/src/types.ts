@@ -214,7 +214,7 @@ export interface KvNodeStatus {
 
 /** The ranges and the nodes of a key-value store. */
 export interface KvStatus {
-  /** Drawn when the store was founded. Undefined while only nodes of release 0.2.0 have answered. */
+  /** Drawn when the store was founded. Undefined while only outdated nodes have answered. */
   readonly storeId?: string
   /** 0 at first, and higher after each recovery or restore. */
   readonly history?: number

@@ -272,10 +272,13 @@ export const accessApi = defineContract('settee.Access', {
   revokeOldProofs: method({
     http: 'POST /old-proofs/revoke',
     role: 'admin',
-    summary: 'Send and accept only proofs that expire. Release 0.2.0 does not know these.',
+    summary: 'Send and accept only proofs that expire. Upgrade all processes first.',
     request: v.object({
       force: v.optional(
-        v.pipe(v.boolean(), v.description('Go on although processes of 0.2.0 are connected.')),
+        v.pipe(
+          v.boolean(),
+          v.description('Go on although processes that use old proofs are connected.'),
+        ),
         false,
       ),
     }),
@@ -284,7 +287,7 @@ export const accessApi = defineContract('settee.Access', {
   restoreOldProofs: method({
     http: 'POST /old-proofs/restore',
     role: 'admin',
-    summary: 'Accept the proofs of release 0.2.0 again, which do not expire.',
+    summary: 'Accept old proofs again, which do not expire.',
     request: noFields,
     response: OldProofs,
   }),

@@ -75,19 +75,19 @@ export const tx: Module = defineModule({
       type: 'boolean',
       default: true,
       summary:
-        'Whether a commit may carry the messages and jobs of its transaction. Release 0.2.0 cannot read such a commit.',
+        'Whether a commit may carry the messages and jobs of its transaction. This can prevent a downgrade; see docs/reference/upgrades.md.',
     },
     reserve: {
       type: 'boolean',
       default: true,
       summary:
-        'Whether busy applications may reserve xids, and begin without waiting for the coordinator. Release 0.3.0 cannot read a reservation.',
+        'Whether busy applications may reserve xids, and begin without waiting for the coordinator. This can prevent a downgrade; see docs/reference/upgrades.md.',
     },
     withdraw: {
       type: 'boolean',
       default: true,
       summary:
-        'Whether an AT branch may take its lock before its statement, and withdraw if it writes nothing. Release 0.3.0 cannot read a withdrawal.',
+        'Whether an AT branch may take its lock before its statement, and withdraw if it writes nothing. This can prevent a downgrade; see docs/reference/upgrades.md.',
     },
     'clean-up-period': {
       type: 'durationMs',

@@ -82,7 +82,7 @@ function renderIndex(api: PublicApi): string {
     renderTable(['Entry point', 'Purpose'], rows),
     'Where a page names `@settee/NAME`, import `settee/NAME`, unless you have installed the [separate packages](applications/packaging.md#separate-packages). `settee/bin` is the file of the `settee` command, for a program that starts it as a child process.',
     '## Deprecated entry points',
-    'Earlier releases also published the entry points below. They keep working with the names that they had in 0.2.0, but get no new ones, and your editor marks their names as deprecated. If a supported entry point exports the same name, the mark says which.',
+    'Earlier releases also published the entry points below. They keep working with their published names, but get no new ones, and your editor marks their names as deprecated. If a supported entry point exports the same name, the mark says which.',
     `${deprecated.map(code).join(', ')}.`,
     '## Internal entry points',
     "Settee's packages import each other through `@settee/NAME/internal` and the paths below it. Do not import these: any release may change them.",

@@ -16,7 +16,7 @@ export interface Refusal {
   readonly message: string
 }
 
-/** Where a running saga is. A control plane of 0.2.0 does not report it. */
+/** Where a running saga is. An outdated control plane does not report it. */
 export interface SagaProgress {
   /** The steps that are running or waiting, such as `pay`, `both[1]/pay` or `pay!undo`. */
   readonly steps?: readonly string[]
