@@ -1,5 +1,4 @@
 /** Follows imports and re-exports in TypeScript sources to the declarations behind a name. */
-import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import {
   parseSync,
@@ -25,10 +24,7 @@ export class Declarations {
   readonly #augmentations: (Declaration & { readonly target: string })[] = []
 
   /** @param entries the source file of each entry point, by its import specifier. */
-  constructor(
-    entries: ReadonlyMap<string, string>,
-    read: (file: string) => string = (file) => readFileSync(file, 'utf8'),
-  ) {
+  constructor(entries: ReadonlyMap<string, string>, read: (file: string) => string) {
     this.#entries = entries
     this.#read = read
   }

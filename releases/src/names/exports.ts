@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { findEntryPoints, isInternal } from '../entry-points.ts'
 import { listPackageFolders } from '../packages.ts'
 import { Declarations, type Declaration } from './declarations.ts'
+import { withoutInternalMembers } from './internal-members.ts'
 import { membersOf } from './members.ts'
 import type { Names } from './names.ts'
 
@@ -15,7 +16,9 @@ export function readExports(
   includes = (entry: string): boolean => !isInternal(entry),
 ): Names {
   const files = new Map(findEntryPoints(root).map(({ entry, file }) => [entry, file]))
-  const declarations = new Declarations(files)
+  const declarations = new Declarations(files, (file) =>
+    withoutInternalMembers(readFileSync(file, 'utf8')),
+  )
   for (const file of files.values()) declarations.loadAugmentations(file)
   const entries = [...files.keys()].filter(includes)
   const [values, types, members]: [string[], string[], string[]] = [[], [], []]

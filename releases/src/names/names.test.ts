@@ -39,6 +39,8 @@ const edits: readonly (readonly [keyof typeof sources, string, string, string[]]
   ['old.ts', 'shut()', 'end()', ['members: bank Account.shut']],
   ['index.ts', "import './old.ts'", '', ['members: bank Account.shut']],
   ['base.ts', 'id: string; ', '', ['members: bank Order.id']],
+  ['base.ts', 'id: string; ', '\n  /** @internal */\n  id: string\n', ['members: bank Order.id']],
+  ['base.ts', 'id:', '\n  /**\n   * @internal\n   */\n  x(\n    y: 1,\n  ): void\n  id:', []],
   ['errors.ts', 'EMPTY', 'BROKE', ['errorCodes: SETTEE_BANK_EMPTY']],
   ['base.ts', '; hidden: string', '', []],
   ['bank.ts', 'cents: number', 'cents: number; note: string', []],

@@ -62,6 +62,7 @@ async function compile(root: string, folders: readonly string[], outDir: string)
       declaration: true,
       emitDeclarationOnly: true,
       removeComments: true,
+      stripInternal: true,
       noCheck: true,
       rootDir: root,
       outDir,

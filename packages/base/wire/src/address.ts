@@ -22,7 +22,10 @@ export interface AddressFinder {
    * @returns a function that unsubscribes.
    */
   readonly onMove?: (listener: () => void) => () => void
-  /** Returns an error while calls must fail at once, instead of waiting for a connection. */
+  /**
+   * Returns an error while calls must fail at once, instead of waiting for a connection.
+   * @internal
+   */
   readonly findRefusal?: () => Error | undefined
 }
 

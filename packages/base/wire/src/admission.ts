@@ -15,7 +15,7 @@ export interface Origin {
   readonly remotePort: number
   /** `host:port` that the client has connected to. */
   readonly entry: string
-  /** True if the client has dialed the second port of the listener at `entry`. */
+  /** @internal True if the client has dialed the second port of the listener at `entry`. */
   readonly isSecondPort?: boolean
   /** True if the client uses TLS. */
   readonly isSecure?: boolean

@@ -19,9 +19,9 @@ import { wireCatalog } from './message-catalog.ts'
 
 /** The base class of a call. It ends exactly once, with its response or with `onFailure`. */
 export abstract class Call extends WheelEntry {
-  /** @internal */
+  /** Only for this package. */
   requestId = 0
-  /** @internal */
+  /** Only for this package. */
   owner: { expire(call: Call): void } | undefined
   /** The part of `timeoutMs` that was left when the call was sent; 0 until it is sent. */
   sentTimeoutMs = 0
@@ -52,7 +52,7 @@ export interface CallsOptions<CallType extends Call> {
   readonly encode: Encoder<CallType>
   /** The limit of calls that wait to be sent or for their response. Default 65,536. */
   readonly maxPendingCalls?: number | undefined
-  /** @internal The protocol's object for this connection. */
+  /** The protocol's object for this connection. */
   readonly peer?: object
 }
 
@@ -65,7 +65,7 @@ const onewayRequestId = -1
 const noWaitingCalls = new Set<Call>()
 
 export class Calls<CallType extends Call> {
-  /** @internal */
+  /** Only for this package. */
   readonly peer: object | undefined
   readonly #connection: Connection
   readonly #wheel: TimerWheel
@@ -143,7 +143,7 @@ export class Calls<CallType extends Call> {
     }
   }
 
-  /** @internal */
+  /** Only for this package. */
   expire(call: Call): void {
     const { remoteAddress, backlogBytes } = this.#connection
     const timeoutMs = Math.round(call.timeoutMs)

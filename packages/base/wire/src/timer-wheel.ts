@@ -18,11 +18,11 @@ import { badOption } from './errors.ts'
 
 /** The base class of objects with a timeout in a {@link TimerWheel}. Implement `expire`. */
 export abstract class WheelEntry {
-  /** @internal Neighbours in the slot; undefined while the entry is not armed. */
+  /** Neighbours in the slot; undefined while the entry is not armed. */
   previous: WheelEntry | undefined
-  /** @internal */
+  /** Only for this package. */
   following: WheelEntry | undefined
-  /** @internal Absolute tick at which the entry expires. */
+  /** Absolute tick at which the entry expires. */
   dueTick = 0
 
   /** Called once, from the wheel's tick, unless the entry was disarmed before. */

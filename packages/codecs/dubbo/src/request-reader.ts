@@ -41,7 +41,7 @@ export class RequestCache {
   readonly #known: KnownRequest[] = []
   #addedCount = 0
 
-  /** @internal */
+  /** Only for this package. */
   find({ bytes, bodyStart, bodyEnd }: DubboFrame): KnownRequest | undefined {
     for (const known of this.#known) {
       const fits = bodyStart + known.headBytes.length <= bodyEnd
@@ -50,7 +50,7 @@ export class RequestCache {
     return undefined
   }
 
-  /** @internal */
+  /** Only for this package. */
   add(known: KnownRequest): void {
     if (known.headBytes.length > maxKnownBytes) return
     this.#known[this.#addedCount++ % maxKnownRequests] = known

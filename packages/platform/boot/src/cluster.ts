@@ -22,6 +22,8 @@ export interface ClusterNode {
   readonly id: string
   /** `host:port` at which other nodes reach it. */
   readonly address: string
+  /** @internal For the leader: the number of its lease. */
+  readonly epoch?: number
 }
 
 /** Another node, as of its last status message. */
@@ -52,7 +54,7 @@ export interface Cluster {
   /** The other nodes, except those that have stopped gracefully, or were replaced or forgotten. */
   readonly peers: readonly ClusterPeer[]
   /** The holder of the lease, as far as this node knows; undefined if there is none. */
-  readonly leader: (ClusterNode & { readonly epoch?: number }) | undefined
+  readonly leader: ClusterNode | undefined
   /**
    * The epoch in which this node became the leader; 0 while it is a follower. Each new leader has a
    * higher epoch.
@@ -60,7 +62,10 @@ export interface Cluster {
   readonly epoch: number
   /** Whether this node leads and its lease has not expired. */
   readonly isCurrent: boolean
-  /** Whether no leader can answer, and an incident of this node names a database as the cause. */
+  /**
+   * Whether no leader can answer, and an incident of this node names a database as the cause.
+   * @internal
+   */
   readonly isStoppedByDatabase?: boolean
   /** A random secret that all nodes share. They read it from the journal's database. */
   readonly secret: Secret
@@ -96,7 +101,7 @@ export interface LeaderPort {
   readonly name: string
   readonly host: string
   readonly port: number
-  /** A further port that leads to the same listener, if it is free. */
+  /** @internal A further port that leads to the same listener, if it is free. */
   readonly secondPort?: SecondPort | undefined
 }
 

@@ -21,7 +21,7 @@ export interface JsonSchema {
   readonly oneOf?: readonly JsonSchema[]
   readonly allOf?: readonly JsonSchema[]
   readonly enum?: readonly unknown[]
-  /** With `Strict`, the command line refuses an empty or repeated flag for this field. */
+  /** @internal With `Strict`, the command line refuses an empty or repeated flag for this field. */
   readonly title?: string
   readonly description?: string
   readonly default?: unknown

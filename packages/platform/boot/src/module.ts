@@ -425,7 +425,10 @@ export interface AppContext extends AddedContextMembers {
   readonly replicate: <Command, Result>(
     machine: StateMachine<Command, Result>,
     options?: Omit<ReplicaOptions<Command, Result>, 'journal' | 'machine'> & {
-      /** The name of the stream, for a further state machine. Default: the module's name. */
+      /**
+       * The name of the stream, for a further state machine. Default: the module's name.
+       * @internal
+       */
       readonly stream?: string
     },
   ) => Replica<Command, Result>

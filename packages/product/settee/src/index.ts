@@ -124,7 +124,6 @@ export {
   workflowQuery,
   workflowRequest,
   type WorkflowQuery,
-  type WorkflowQueryOptions,
   type WorkflowRequest,
   workflows,
   type Flow,

@@ -102,6 +102,7 @@ export interface TxServerOptions {
   /**
    * Whether the coordinator may now withdraw branches, or reserve xids. Release 0.3.0 cannot read
    * those records. Default: only if no other node shares the journal.
+   * @internal
    */
   readonly allowsRecord?: (feature: 'withdraw' | 'reserve') => boolean
   /** Confirms carried branches in this process. The `tx` module passes one. Default: none. */

@@ -11,6 +11,7 @@ import type {
 import { isPropertySignatureDeclaration } from 'typescript/unstable/ast/is'
 import { API, type Checker } from 'typescript/unstable/sync'
 import type { Declaration } from '../../../../releases/src/names/declarations.ts'
+import { withoutInternalMembers } from '../../../../releases/src/names/internal-members.ts'
 import type { Repository } from '../../../../scripts/tidy/repository.ts'
 import { rootDirectory } from '../pages.ts'
 
@@ -95,7 +96,7 @@ export function createSignaturePrinter(
       return declarations
         .filter(({ node }) => !hasOverloads || node.type !== 'FunctionDeclaration')
         .filter(({ node, isTypeOnly }) => !isTypeOnly || node.type !== 'VariableDeclaration')
-        .map((declaration) => printDeclaration(name, declaration))
+        .map((declaration) => withoutInternalMembers(printDeclaration(name, declaration)))
         .join('\n')
     },
     [Symbol.dispose]: () => compiler.close(),

@@ -38,7 +38,7 @@ export interface Meter {
    * `read` is called at each scrape. If the name ends in `_total`, the value must only increase.
    */
   gauge(name: string, options: MetricOptions, read: () => number): void
-  /** Removes the series with this name and these labels. */
+  /** @internal Removes the series with this name and these labels. */
   remove?(name: string, options: MetricOptions): void
 }
 

@@ -96,7 +96,7 @@ export class Pushes {
     }
   }
 
-  /** @internal Called when a push has ended. */
+  /** Called when a push has ended. */
   settle(call: PushCall, outcome: PushOutcome): void {
     const { subscription, version, listVersion } = call
     this.#inFlight.delete(subscription)
@@ -119,7 +119,7 @@ export class Pushes {
   }
 
   /**
-   * @internal Called when a push times out. Returns true if the consumer has sent nothing since the
+   * Called when a push times out. Returns true if the consumer has sent nothing since the
    *   push was queued. The push then keeps waiting, so that a stalled consumer gets no second push.
    */
   isStalled(call: PushCall): boolean {

@@ -4,9 +4,9 @@
  * compared with about 150 ns for a Map. The ring is searched only when a call is cancelled.
  */
 export class RingEntry {
-  /** @internal The neighbours in the ring; undefined while the entry is not in a ring. */
+  /** The neighbours in the ring; undefined while the entry is not in a ring. */
   previous: RingEntry | undefined
-  /** @internal */
+  /** Only for this package. */
   following: RingEntry | undefined
 }
 

@@ -19,7 +19,10 @@ export interface PgResult {
   // oxlint-disable-next-line typescript/no-explicit-any
   rows: any[]
   fields: PgField[]
-  /** True if the fields are from an earlier run. Only their `tableID` can be out of date. */
+  /**
+   * True if the fields are from an earlier run. Only their `tableID` can be out of date.
+   * @internal
+   */
   hasCachedFields?: boolean
 }
 
@@ -40,9 +43,10 @@ export interface PgQuery {
   /**
    * Lets the session prepare the statement if it recurs. The types of its parameters are then
    * fixed, so any schema change that affects them must also change its text or its result type.
+   * @internal
    */
   prepare?: boolean | undefined
-  /** True if nothing has run since BEGIN, so that the transaction can start again. */
+  /** @internal True if nothing has run since BEGIN, so that the transaction can start again. */
   followsBegin?: boolean | undefined
 }
 
@@ -55,7 +59,7 @@ export interface PreparedStatements {
 
 /** Runs statements on one connection. */
 export interface PgSession {
-  /** Absent if the session never prepares statements. */
+  /** @internal Absent if the session never prepares statements. */
   readonly preparedStatements?: PreparedStatements | undefined
   query(query: PgQuery): Promise<PgResult>
 }
@@ -65,17 +69,22 @@ export interface LeadingStatement {
   readonly text: string
   /** Only strings and buffers, which need no conversion. */
   readonly values?: readonly (string | Buffer)[]
+  /** @internal */
   readonly prepare?: boolean | undefined
 }
 
 export interface PgClient extends PgSession {
-  /** The same object for all sessions on one socket. Absent if the socket has only this session. */
+  /**
+   * The same object for all sessions on one socket. Absent if the socket has only this session.
+   * @internal
+   */
   readonly socketKey?: object | undefined
   /** Runs `first` and then `query` in one round trip; absent if the driver cannot. */
   queryAfter?(first: LeadingStatement, query: PgQuery): Promise<PgResult>
   /**
    * Runs the queries as one transaction in one round trip, and returns the result of `query`.
    * @param last must return no rows.
+   * @internal
    */
   queryAtomically?(
     first: LeadingStatement & PgQuery,

@@ -222,12 +222,12 @@ export class CoordinatorLink {
     this.#dialer.close()
   }
 
-  /** @internal Returns a request in the form for the coordinator that is connected now. */
+  /** Returns a request in the form for the coordinator that is connected now. */
   adapt(request: RequestOf<CallType>): RequestOf<CallType> {
     return adaptConstraintLocks(this.#options.adapt?.(request) ?? request, this.#serverVersion)
   }
 
-  /** @internal Called when a call times out before there is a connection. */
+  /** Called when a call times out before there is a connection. */
   giveUpWaiting(call: LinkCall): void {
     this.#waitingCalls.delete(call)
     // With `find`, the error of the address lookup already contains a remedy.
@@ -235,7 +235,7 @@ export class CoordinatorLink {
     call.reject(this.#unavailableError('could not be reached', remedy, call))
   }
 
-  /** @internal Called when a call fails before it was sent. The next connection may send it. */
+  /** Called when a call fails before it was sent. The next connection may send it. */
   onUnsent(call: LinkCall, error: SetteeError): void {
     if (error.code === 'SETTEE_WIRE_TIMEOUT') {
       this.#lastFailure = error

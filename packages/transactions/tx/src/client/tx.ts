@@ -381,7 +381,7 @@ export class SeataTx implements Tx {
   }
 
   /**
-   * @internal Refuses new transactions until `resume`, and waits for the running ones. Those whose work
+   * Refuses new transactions until `resume`, and waits for the running ones. Those whose work
    * outlasts `limitMs` are rolled back, or they would keep their locks until their timeout.
    */
   async pause(limitMs: number): Promise<void> {
@@ -394,7 +394,7 @@ export class SeataTx implements Tx {
     await this.#runner.displaceAll()
   }
 
-  /** @internal */
+  /** Only for this package. */
   resume(): void {
     this.#isPaused = false
   }

@@ -11,9 +11,15 @@ export interface StepEnding {
   readonly error?: string
   /** If set, the step is retried after this pause. */
   readonly retryMs?: number
-  /** Without `retryMs`: the pause of `retryAfter`, in case the step or compensation must succeed. */
+  /**
+   * Without `retryMs`: the pause of `retryAfter`, in case the step or compensation must succeed.
+   * @internal
+   */
   readonly askedMs?: number
-  /** The attempt was interrupted after it had made progress, so the retry policy ignores it. */
+  /**
+   * The attempt was interrupted after it had made progress, so the retry policy ignores it.
+   * @internal
+   */
   readonly isUncounted?: true
   /** If true, the step is not retried automatically, but only by an operator action. */
   readonly isHopeless?: boolean
@@ -31,12 +37,19 @@ export interface StepEnding {
    * If set, the step raises an incident, and neither fails nor is compensated. It is retried after
    * `retryMs`, if that is set, or by an operator. After a `mistake` in the code or the deployment,
    * a newer process retries it too.
+   * @internal
    */
   readonly incident?: 'mistake' | 'outage'
-  /** For a mistake: when the process that made it had started. */
+  /** @internal For a mistake: when the process that made it had started. */
   readonly processStartedAt?: number
-  /** The `code` of the error, or else its name. Failures with one cause are one incident. */
+  /**
+   * The `code` of the error, or else its name. Failures with one cause are one incident.
+   * @internal
+   */
   readonly cause?: string
-  /** Where the error was thrown. An attempt that repeats an earlier `cause` may omit it. */
+  /**
+   * Where the error was thrown. An attempt that repeats an earlier `cause` may omit it.
+   * @internal
+   */
   readonly stack?: string
 }

@@ -99,7 +99,7 @@ export interface Task extends Named, Action {
   readonly type: 'task'
   readonly kind: StepKind
   readonly money?: 'debit' | 'credit'
-  /** Takes the application's defaults. As a function, it is not part of the outline. */
+  /** @internal Takes the application's defaults. As a function, it is not part of the outline. */
   readonly usesDefaultPolicy?: (stepDefaults: StepDefaults) => boolean
   readonly undo?: Action
   /** The states at which the flow may continue after a failure. */
@@ -133,7 +133,7 @@ export interface Wait extends Named {
   readonly mayBeUnused?: boolean
   /** Set together with `check`, because the outline has no functions. */
   readonly hasSchema?: boolean
-  /** For operators: the type of the event's data, or '' if the schema does not give it. */
+  /** @internal For operators: the type of the event's data, or '' if the schema does not give it. */
   readonly dataType?: string
   /** Validates the data of an event. The runner calls it, because it may be asynchronous. */
   readonly check?: (
