@@ -64,9 +64,9 @@ test('every variable, error code, flag and command that is named exists', async 
   const ofOthers =
     /(\b(docker|helm|kubectl|systemctl|npm|tar|HEALTHCHECK|COPY)|`--set) (\\\n|[^`\n])*/g
   // The pages also use the flags of these commands, and those of all commands.
-  const commandFlags = read('docs/reference/cli/{alerts,general}.md')
+  const commandFlags = read('docs/reference/cli/{alerts,general,mq}.md')
     .split(/^## /m)
-    .filter((section) => /^`settee (alerts|backup|restore) /.test(section))
+    .filter((section) => /^`settee (alerts|backup|restore|mq move)[ `]/.test(section))
     .concat(read('docs/reference/cli.md'))
     .join('')
   for (const [key] of find(all.replaceAll(ofOthers, ''), /[\s`]--([a-z][\w.-]*\w)/g)) {

@@ -17,7 +17,7 @@ import { createDatabase, startShop } from './support/embedded-move.ts'
 import { approved, invoice, notes, payout } from './support/embedded-shop.ts'
 
 const manual = readFileSync(join(root, 'docs/reference/deployment/options.md'), 'utf8')
-const listedPatterns = /^## Local files$(.*?)^## /ms
+const listedPatterns = /^### Local files$(.*?)^### /ms
   .exec(manual)![1]!
   .match(/^\| `[^|]+/gm)!
   .flatMap((cell) => Array.from(cell.matchAll(/`(.+?)`/g), (match) => match[1]!))
