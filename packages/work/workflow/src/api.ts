@@ -373,7 +373,7 @@ export const workflowApi = defineContract('settee.Workflow', {
     request: v.strictObject({
       ...ofWorkflow,
       step: v.optional(
-        text('A pivot with an unknown outcome, which you know had no effect.', 2000),
+        text('A pivot with an unknown outcome, which you know had no effect, or a child that has passed one.', 2000),
       ),
     }),
     response: ActionResult,

@@ -49,7 +49,7 @@ export const messageCatalog = defineMessageCatalog({
     text: 'the workflow has failed, but step "{key}" may have taken effect and cannot be undone; retry from a step, or deploy code that handles the error: {error}',
   },
   'workflow.childPivot': {
-    text: 'nothing was compensated, because "{key}" has passed a pivot; retry the workflow to go forward, or cancel it with --pivot and that key to compensate anyway',
+    text: 'nothing was compensated, because "{key}" has passed a pivot; retry the workflow to go forward, or cancel it with --step and that key to compensate anyway',
   },
   'workflow.childPivotReached': {
     text: 'in its descendant "{name}" with id "{id}", the pivot "{key}" has taken effect or is running, and cannot be undone',

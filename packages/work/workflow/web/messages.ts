@@ -309,7 +309,7 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.failedAfterPivot':
     '工作流已失败，但步骤“{key}”可能已生效且无法撤销；请从某个步骤重试，或部署能处理该错误的代码：{error}',
   'workflow.childPivot':
-    '“{key}”已越过关键点，因此未执行任何补偿；请重试工作流以继续，或用 --pivot 和该键取消以强制补偿',
+    '“{key}”已越过关键点，因此未执行任何补偿；请重试工作流以继续，或用 --step 和该键取消以强制补偿',
   'workflow.childPivotReached':
     '在其后代“{name}”（ID“{id}”）中，关键点“{key}”已生效或正在运行，无法撤销',
   'workflow.riskOfReaction':
