@@ -14,7 +14,7 @@ import { describeTemplates, initOptions } from './init-templates.ts'
 
 const server: UnparsedCommand = {
   words: 'server',
-  summary: 'Run the control plane in production; requires --data DIR.',
+  summary: 'Run the control plane in production.',
   group: 'Run',
   details: `Each option is also an environment variable (--http.port is SETTEE_HTTP_PORT)
 and a key in a JSON or YAML file (--config FILE).`,
