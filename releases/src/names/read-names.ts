@@ -1,4 +1,5 @@
 /** Collects all public names of a checkout. */
+import { readApplicationFlags } from './application-flags.ts'
 import { readCommands } from './commands.ts'
 import { readExports } from './exports.ts'
 import type { Names } from './names.ts'
@@ -11,6 +12,7 @@ export async function readNames(
   return {
     ...readExports(root, includes),
     ...(await readCommands(root)),
+    ...readApplicationFlags(root),
     ...(await readRoutes(root)),
   }
 }
