@@ -154,9 +154,19 @@ export function findProblems(file: unknown): readonly string[] {
   return problems.slice(0, maxProblemCount)
 }
 
+/** The known key that is nearest to one of these, such as `send` to `deny`, would grant a right. */
+const denialKey =
+  /^(?:!|no|un|ban)|den[iy]|block|black|forbid|disallow|re(?:ject|fuse|voke)|exc[el]/i
+
+function checkKey(field: Field, keys: readonly string[]): void {
+  if (!keys.includes(field.key) && denialKey.test(field.key))
+    field.refuse("is not a known key; to deny a caller, add '!name' to a list of callers")
+  field.checkKey(keys)
+}
+
 function checkTopLevel(field: Field, collect: Collect): void {
   const { key, value } = field
-  field.checkKey(['mode', ...sections, 'proxies'])
+  checkKey(field, ['mode', ...sections, 'proxies'])
   if (key === 'mode') {
     if (value !== 'enforce' && value !== 'monitor') field.expect('enforce or monitor')
   } else if (key === 'proxies') {
@@ -195,7 +205,7 @@ function checkRule(rule: Field, keys: readonly string[], collect: Collect): void
     rule.refuse(`is empty and would restrict nothing; add ${keys.join(' or ')}`)
   for (const field of fields) {
     collect(() => {
-      field.checkKey(keys)
+      checkKey(field, keys)
       if (field.key === 'methods') checkSection(field, ['call'], collect)
       else checkCallers(field, collect)
     })

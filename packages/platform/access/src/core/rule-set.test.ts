@@ -15,6 +15,18 @@ function attemptOf(text: string): Attempt {
 }
 const counts = { allowed: 1, wouldRefuse: 0, refused: 0 }
 
+test('a key that is meant to deny is not corrected to one that grants', () => {
+  for (const key of ['deny', 'Denied', 'block', 'except', 'noSend', '!send', 'sendDeny']) {
+    const rule = { [key]: ['reports'] }
+    for (const file of [
+      rule,
+      { topics: { a: rule } },
+      { contracts: { a: { methods: { b: rule } } } },
+    ])
+      assert.match(findProblems(file).join(), /not a known key; to deny a caller, add '!name'/)
+  }
+})
+
 test('an invalid file is refused with the place and a suggestion', () => {
   for (const [file, expected] of [
     [[], /^the file must be a mapping/],
