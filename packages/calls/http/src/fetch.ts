@@ -1,5 +1,5 @@
 /** Makes the global `fetch` propagate the request context to the application's own services. */
-import { bootError, createFetch, type AppContext } from '@settee/boot/internal'
+import { bootError, checkContext, createFetch, type AppContext } from '@settee/boot/internal'
 import {
   checkOptionNames,
   currentContext,
@@ -35,6 +35,7 @@ const replacedByStopped = new WeakMap<typeof fetch, typeof fetch>()
  * ```
  */
 export function propagateFetch(ctx: AppContext, options: FetchOptions): void {
+  checkContext('propagateFetch()', ctx)
   if (!Array.isArray(options?.trustedOrigins)) {
     throw badOption(
       "fetch needs the origins of your own services, such as { trustedOrigins: ['http://stock:8080'] }",

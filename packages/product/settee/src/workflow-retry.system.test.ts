@@ -2,6 +2,8 @@
 /** Tests the retry without a step, and what operators and callers learn about a failure. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { propagateFetch } from '@settee/http/fetch'
+import { routesOf } from '@settee/http/route'
 import { schedulerOf } from '@settee/scheduler/internal/module'
 import type { BulkResult } from '@settee/workflow/internal/api'
 import * as v from 'valibot'
@@ -14,6 +16,7 @@ import {
   orchestrate,
   refuse,
   workflowEvent,
+  workflowRequest,
 } from './index.ts'
 import { jobs, locks, producer, sagas, transactions, workflows, type Flow } from './index.ts'
 
@@ -213,8 +216,23 @@ for (const [kind, definition] of Object.entries(definitions))
     assert.deepEqual(attemptLogs.linesOf(`${kind}:pay@/a`), [])
   })
 
+it('an empty or numeric id has the status 400 in every call that can start a workflow', async () => {
+  const { workflow } = definitions
+  await using test = await openWorkflows(orchestrate(workflow))
+  const { signalWithStart, request } = workflows(test.app.context)
+  const refusal = { status: 400, message: /^(?!.*(job|enqueue)).*\bid\b/ }
+  for (const id of ['', 7 as never]) {
+    await assert.rejects(signalWithStart(workflow, id, decided, { cents: 1 }, {}), refusal)
+    await assert.rejects(
+      request(workflow, id, workflowRequest('total'), undefined, { orStart: {} }),
+      refusal,
+    )
+  }
+})
+
 it('a client says so if it gets an application in place of its context', () => {
-  for (const create of [workflows, sagas, jobs, producer, transactions, locks])
+  const clients = [workflows, sagas, jobs, producer, transactions, locks]
+  for (const create of [...clients, propagateFetch, routesOf])
     assert.throws(() => create(createApp({ name: 'shop' }) as never), {
       code: 'SETTEE_BOOT_BAD_OPTION',
       message: new RegExp(`^${create.name}\\(\\) needs the context`),

@@ -1,5 +1,5 @@
 /** The HTTP routes of one application: their guard resources, and the requests that are running. */
-import type { AppContext } from '@settee/boot/internal'
+import { checkContext, type AppContext } from '@settee/boot/internal'
 import type { Logger } from '@settee/kit/internal'
 import {
   admission,
@@ -27,6 +27,7 @@ const routesKey = Symbol.for('settee.http.routes')
  * the application waits for the running requests.
  */
 export function routesOf(ctx: AppContext): Routes {
+  checkContext('routesOf()', ctx)
   return ctx.share(routesKey, () => {
     const routes = new Routes(ctx)
     return { name: 'routes', value: routes, instance: { close: () => routes.close() } }
