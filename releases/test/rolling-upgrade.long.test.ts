@@ -1,15 +1,13 @@
 // covers: releases cluster journal
 /** Three nodes go from an earlier release to the working tree, one at a time and under load. */
 import assert from 'node:assert/strict'
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { startPostgres } from '@settee/databases/postgres'
 import pg from 'pg'
 import { checkOut } from '../src/checkout.ts'
 import { createDatabase, findCheckpoint } from '../src/data/postgres.ts'
-import { environmentWith, eventually } from '../src/processes.ts'
+import { eventually } from '../src/processes.ts'
 import { readReleaseCommits } from '../src/published.ts'
 import {
   createTemporaryFolder,
@@ -19,6 +17,7 @@ import {
   rootDirectory,
   snapshotFiles,
 } from '../src/releases.ts'
+import { forkApplication } from '../src/rolling/application.ts'
 import {
   countEffects,
   createTables,
@@ -60,15 +59,8 @@ async function upgrade(commit: string, isRaft: boolean): Promise<void> {
 
   /** Starts the load with the packages of `root`, and returns the function that ends the load. */
   function startApplication(root: string, name: string): () => Promise<void> {
-    const script = join(root, 'releases', 'src', 'rolling', 'application-process.ts')
-    const env = environmentWith({ SETTEE_CONFIG_COPY_DIR: folder })
-    const child = fork(script, [name, nodes.urls, bankUrl], { env, execArgv: [] })
-    const exited = once(child, 'exit')
-    stack.defer(async () => void (child.kill('SIGKILL'), await exited))
-    return async () => {
-      child.send('end')
-      assert.equal((await Promise.race([once(child, 'message'), exited]))[0], 'ended')
-    }
+    const args = [name, nodes.urls, bankUrl]
+    return stack.use(forkApplication(root, 'application-process.ts', args, folder)).endLoad
   }
 
   /** Lets the load run while the leader and the two followers have these versions. */

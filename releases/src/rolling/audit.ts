@@ -10,7 +10,7 @@ const tables = `CREATE TABLE accounts (id INT PRIMARY KEY, balance INT);
   CREATE TABLE outcomes (kind TEXT, id TEXT, outcome TEXT)`
 
 /** Each query lists the violations of one rule. */
-const rules: Readonly<Record<string, string>> = {
+const transferRules: Readonly<Record<string, string>> = {
   'acknowledged but lost': `SELECT id FROM outcomes LEFT JOIN effects USING (kind, id)
     WHERE outcome = 'done' AND number IS NULL`,
   'done twice': `SELECT kind || ' ' || id AS id FROM effects GROUP BY kind, id HAVING count(*) > 1`,
@@ -28,7 +28,7 @@ export async function createTables(pool: pg.Pool): Promise<void> {
   for (const ddl of [postgresUndoLogDdl(), postgresBarrierDdl(), tables]) await pool.query(ddl)
 }
 
-export async function findViolations(pool: pg.Pool): Promise<string[]> {
+export async function findViolations(pool: pg.Pool, rules = transferRules): Promise<string[]> {
   const violations: string[] = []
   for (const [rule, sql] of Object.entries(rules)) {
     const { rows } = await pool.query<{ id: string }>(`${sql} LIMIT 10`)

@@ -34,6 +34,12 @@ export async function createRaftUrl(): Promise<string> {
 
 export class Nodes implements AsyncDisposable {
   readonly all: ClusterNode[] = []
+  readonly #flags: readonly string[]
+
+  /** @param flags further settings of every node. */
+  constructor(flags: readonly string[] = []) {
+    this.#flags = flags
+  }
 
   get urls(): string {
     return this.all.map(({ server }) => server.url).join(',')
@@ -64,6 +70,7 @@ export class Nodes implements AsyncDisposable {
       // On a busy machine, a shorter lease would move the lead when the test does not expect it.
       '--cluster.lease=10s',
       '--mq.min-free=64MiB',
+      ...this.#flags,
     ]
     for (const name of ['http', 'tx', 'registry', 'observe'])
       args.push(`--${name}.port=${await freePort()}`)
