@@ -268,9 +268,14 @@ async function readDefinition(session: MysqlSession, sql: string): Promise<strin
   }
 }
 
-/** The result of SHOW CREATE TABLE, without the AUTO_INCREMENT counter. */
+/** The server prints this value in the session's time zone. The metadata does not depend on it. */
+const timestampDefault = /( timestamp\b[^'\n]* DEFAULT ')[\d :.-]+/g
+
+/** The result of SHOW CREATE TABLE, without what differs while the table stays the same. */
 function extractDefinition([row]: readonly (readonly RawValue[])[]): string | undefined {
-  return textOf(row?.[1] ?? null)?.replace(/ AUTO_INCREMENT=\d+/, '')
+  return textOf(row?.[1] ?? null)
+    ?.replace(/ AUTO_INCREMENT=\d+/, '')
+    .replace(timestampDefault, '$1')
 }
 
 const noSuchTableErrno = 1146

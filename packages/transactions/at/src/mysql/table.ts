@@ -67,7 +67,7 @@ export interface Table {
   readonly mayHaveHiddenCascades: boolean
   /** If set, every change to the table is refused with this error. */
   readonly refusal: Refusal | undefined
-  /** The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter. */
+  /** The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter and TIMESTAMP defaults. */
   readonly definition: string
 }
 

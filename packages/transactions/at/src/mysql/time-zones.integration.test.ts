@@ -52,3 +52,16 @@ test('an undo writes rows in the time zone of its statement', async (t) => {
   for (const sql of ['DELETE FROM visit', 'UPDATE visit SET n = 1'])
     await db.assertRefused(sql, /generated column "day" was computed in another time zone/)
 })
+
+test('a constant default of a TIMESTAMP is no change of the table in another zone', async (t) => {
+  const db = await openSchemaCase(
+    t,
+    `CREATE TABLE loan (id INT PRIMARY KEY, n INT, due TIMESTAMP NULL DEFAULT '2020-01-01 12:00:00',
+      paid TIMESTAMP(3) NOT NULL DEFAULT '2020-01-01 12:00:00.5'); INSERT INTO loan (id) VALUES (1)`,
+  )
+  const before = await db.dump()
+  for (const zone of ["'+08:00'", "'-03:30'", 'DEFAULT']) {
+    await db.rollBack(await db.begin(`SET time_zone = ${zone}`, 'UPDATE loan SET n = 1'))
+    assert.deepEqual(await db.dump(), before, zone)
+  }
+})
