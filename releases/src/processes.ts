@@ -122,6 +122,25 @@ export function createApi(url: string, token?: string, prefix = '/api/v1'): Api 
   }
 }
 
+/** For a control plane without the login, where each change must name its operator. */
+export function createOperatorApi(url: string): Api {
+  const api = createApi(url)
+  return <Body>(route: string, fields?: object) =>
+    api<Body>(route, fields && { by: 'ada', why: 'fixture', ...fields })
+}
+
+/** Like `Promise.all`, but waits for every promise, and reports all failures. */
+export async function awaitAll<Promises extends readonly Promise<unknown>[]>(
+  ...promises: Promises
+): Promise<{ -readonly [Index in keyof Promises]: Awaited<Promises[Index]> }> {
+  const results = await Promise.allSettled<unknown>([...promises])
+  const errors = results.flatMap((one): unknown[] =>
+    one.status === 'rejected' ? [one.reason] : [],
+  )
+  if (errors.length > 1) throw new AggregateError(errors, errors.map(String).join('\n'))
+  return Promise.all(promises)
+}
+
 /** Repeats `check` until it no longer throws. At the time limit its last error is thrown. */
 export async function eventually<Value>(
   check: () => Value | Promise<Value>,

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import type { RunningApp } from '@settee/boot'
 import { startConsumer } from '../../../packages/work/mq/test/support/remoting-consumer.ts'
-import { decodeMessages } from '../../../packages/work/mq/test/support/remoting-fixture.ts'
 import { createApi, eventually } from '../processes.ts'
 import { snapshotFiles, unpackFixture } from '../releases.ts'
+import { commitHalfMessage } from './half-message.ts'
 import {
   addressOf,
   connectClient,
@@ -13,8 +13,6 @@ import {
   startServer,
   topics,
 } from './server.ts'
-
-const requestCodes = { heartbeat: 34, endTransaction: 37, checkTransaction: 39 }
 
 export async function checkProtocols(release: string): Promise<void> {
   await using stack = new AsyncDisposableStack()
@@ -50,7 +48,7 @@ export async function checkProtocols(release: string): Promise<void> {
     assert.deepEqual(regions, ['us', 'asia'])
 
     assert.equal((await billing.take(3)).ids, '')
-    await commitHalfMessage(stack, server, topic)
+    await commitHalfMessage(await connectClient(stack, server), topic)
     assert.equal((await billing.take(3)).ids, 'h')
   }
 }
@@ -63,17 +61,4 @@ async function checkLock(stack: AsyncDisposableStack, server: RunningApp, topic:
   assert.deepEqual(await grace.lock(4, 5), [5])
   await (await subscribe('ada')).unlock(4)
   assert.deepEqual(await grace.lock(4), [4])
-}
-
-/** Joins the producer group of the half message, and answers the server's check with a commit. */
-async function commitHalfMessage(stack: AsyncDisposableStack, server: RunningApp, topic: string) {
-  const client = await connectClient(stack, server)
-  const producerGroup = `shop-${topic}`
-  const heartbeat = { clientID: 'grace', producerDataSet: [{ groupName: producerGroup }] }
-  assert.equal((await client.call(requestCodes.heartbeat, {}, heartbeat)).code, 0)
-  await eventually(() => assert.equal(client.requests[0]?.code, requestCodes.checkTransaction))
-  const { fields, body } = client.requests[0]!
-  assert.partialDeepStrictEqual(decodeMessages(body), [{ topic, queueId: 3, body: 'h' }])
-  const end = { ...fields, producerGroup, commitOrRollback: 8 }
-  assert.equal((await client.call(requestCodes.endTransaction, end)).code, 0)
 }

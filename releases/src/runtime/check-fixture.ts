@@ -6,8 +6,9 @@ import {
   workflowClient,
 } from '../../../packages/sidecars/runtime/test/support/workflows.ts'
 import { createApi, eventually } from '../processes.ts'
-import { snapshotFiles, unpackFixture } from '../releases.ts'
+import { readRecord, snapshotFiles, unpackFixture } from '../releases.ts'
 import { components, startControlPlane } from './environment.ts'
+import { finishRetriedWorkflow } from './retried-workflow.ts'
 
 export async function checkRuntime(release: string): Promise<void> {
   await using stack = new AsyncDisposableStack()
@@ -40,5 +41,8 @@ export async function checkRuntime(release: string): Promise<void> {
   assert.match(history, /茶.*"pay".*9007199254740993.*paid/)
   await answer([done('"done"')])
   assert.equal((await reach('order-1', 'COMPLETED')).get('output'), '"done"')
+  // The fixture of 0.3.0 has none.
+  if (readRecord<{ hasRetriedWorkflow?: true }>(folder).hasRetriedWorkflow)
+    await finishRetriedWorkflow(workflowClient(runtime), worker)
   await worker.disconnect()
 }

@@ -12,9 +12,10 @@ import {
   workflowClient,
 } from '../../../packages/sidecars/runtime/test/support/workflows.ts'
 import { waitForResponses } from '../data/responses.ts'
-import { createApi, eventually } from '../processes.ts'
+import { createApi, createOperatorApi, eventually } from '../processes.ts'
 import { runWriter } from '../run-writer.ts'
 import { components, startControlPlane } from './environment.ts'
+import { assertRetryIsStored, leaveRetriedWorkflow } from './retried-workflow.ts'
 
 const folder = process.argv[2]!
 
@@ -33,6 +34,7 @@ await runWriter(folder, async () => {
     assert.equal(get('custom_status'), '"waiting"')
   })
   await eventually(() => createApi(url)('GET /job/jobs/orders:cron:nightly'))
+  await leaveRetriedWorkflow(createOperatorApi(url), workflowClient(first), worker)
   await worker.disconnect()
   await first.running.stop()
 
@@ -46,5 +48,6 @@ await runWriter(folder, async () => {
   const booking = await request('POST', '/v1.0/state/ledger/transaction', { operations: entry })
   assert.equal(booking.status, 204)
   await assert.rejects(createApi(url)('GET /mq/topics/booked'), /answered 404/)
-  return {}
+  assertRetryIsStored(folder)
+  return { hasRetriedWorkflow: true }
 })

@@ -18,6 +18,8 @@ export interface WorkflowRecord {
   readonly clusterPort: number
   /** The xids of a committed transaction, and of a failed one whose reason was erased. */
   readonly xids: { readonly carrying: string; readonly erased: string }
+  /** Those of the ended loans. The fixtures of 0.3.0 have none. */
+  readonly attributes?: Readonly<Record<string, string>>
 }
 
 /** A restart lies between the rounds. In a cluster, a checkpoint has the first and the log the second. */

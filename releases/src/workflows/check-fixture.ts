@@ -39,6 +39,11 @@ async function checkServer(folder: string, args: readonly string[]): Promise<voi
   await using server = await startBankServer(folder, args)
   await checkEnded(server, readRecord(folder))
   await using bank = await startBank(server.url, folder, false)
+  const { attributes } = readRecord<WorkflowRecord>(folder)
+  if (attributes !== undefined) {
+    const { items } = await workflows(bank.context).list(bank.loan, { attributes })
+    assert.deepEqual(items.map(({ id }) => id).toSorted(), ['early-ended', 'late-ended'])
+  }
   await finishWork(server, bank)
 }
 

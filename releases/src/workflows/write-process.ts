@@ -13,6 +13,7 @@ import { currentContext, jobs, producer, sagas, transactions, workflows } from '
 import type { Server } from '../data/fixture.ts'
 import { dumpDatabase, findCheckpoint, withPool } from '../data/postgres.ts'
 import { credentials } from '../data/shop.ts'
+import { forceCheckpoint } from '../force-checkpoint.ts'
 import { eventually, runSettee } from '../processes.ts'
 import { runWriter } from '../run-writer.ts'
 import { choosePorts } from '../stored-ports.ts'
@@ -20,6 +21,7 @@ import { approved, invoice, largeNote, noted, paid, released, reminder } from '.
 import { startBank, startBankServer, type Bank, type WorkflowRecord } from './bank.ts'
 
 const [folder, databaseUrl] = process.argv.slice(2) as [string, string?]
+const attributes = { customer: '李' }
 
 await runWriter(folder, async (): Promise<WorkflowRecord> => {
   const clusterPort = choosePorts(1)[0]!
@@ -34,7 +36,7 @@ await runWriter(folder, async (): Promise<WorkflowRecord> => {
   await first.api('POST /mq/topics/paid/groups/mail/subscribe', {})
   const bank = await startBank(first.url, folder, true)
   await runRound(first, bank, 'early', 4)
-  if (databaseUrl !== undefined) await forceCheckpoint(first, databaseUrl)
+  if (databaseUrl !== undefined) await forceCheckpoint(first.api, () => findCheckpoint(databaseUrl))
   assert.equal(await first.stop('SIGTERM'), 0)
   if (databaseUrl === undefined) await copyRowsBack(args)
 
@@ -54,14 +56,14 @@ await runWriter(folder, async (): Promise<WorkflowRecord> => {
     rmSync(join(folder, file), { recursive: true })
   if (databaseUrl !== undefined)
     writeFileSync(join(folder, 'database.sql'), await withPool(databaseUrl, dumpDatabase))
-  return { clusterPort, xids }
+  return { clusterPort, xids, attributes }
 })
 
 async function runRound(server: Server, bank: Bank, round: string, evictedCount: number) {
   const { context, loan, payout } = bank
   const [flows, saga] = [workflows(context), sagas(context)]
   for (const id of [`${round}-ended`, `${round}-erased`]) {
-    await flows.start(loan, `secret of ${id}`, { id })
+    await flows.start(loan, `secret of ${id}`, { id, attributes })
     await flows.signal(loan, id, approved, 'ada')
     await flows.signal(loan, id, noted, 'fine')
     await flows.result(loan, id)
@@ -131,13 +133,4 @@ async function transact({ context }: Bank, name: string, work: () => Promise<voi
   const outcome = transactions(context).run({ name }, run)
   await (name === 'failing' ? assert.rejects(outcome, /secret reason/) : outcome)
   return xid
-}
-
-async function forceCheckpoint({ api }: Server, url: string): Promise<void> {
-  const before = await findCheckpoint(url)
-  for (let round = 0; (await findCheckpoint(url)) === before; round++) {
-    assert.ok(round < 100, 'the node writes no checkpoint')
-    const content = `${round}`.padEnd(60_000, 'x')
-    await api('POST /config/documents/filler/publish', { content, group: 'OTHER' })
-  }
 }
