@@ -1,8 +1,10 @@
 /** The checks that open the fixtures of single services, each with the file that it needs. */
+import { checkDiskless } from './diskless/check-fixture.ts'
 import { checkGateway } from './gateway/check-fixture.ts'
 import { checkIds } from './ids/check-fixture.ts'
 import { checkKvBackup } from './kv-backup/check-fixture.ts'
 import { checkKv } from './kv/check-fixture.ts'
+import { checkLostFolder } from './lost-folder/check-fixture.ts'
 import { checkPartitions } from './partitions/check-fixture.ts'
 import { checkProtocols } from './protocols/check-fixture.ts'
 import { checkRaftDirectory } from './raft-directory/check-fixture.ts'
@@ -32,4 +34,33 @@ export const serviceChecks: readonly FixtureCheck[] = [
   [files.partitions, 'partitions and their backup open', checkPartitions],
   [files.repair, 'an unfinished repair ends, and reports its losses', checkRepair],
   [files.raftDirectory, 'a Raft group starts after the founder has left', checkRaftDirectory],
+]
+
+/** These are slow or need MySQL, so only the long tests run them, also for earlier releases. */
+export const longChecks: readonly FixtureCheck[] = [
+  [
+    files.disklessPostgres,
+    'a node without a disk continues from PostgreSQL',
+    (release) => checkDiskless(release, 'postgres', 'journal'),
+  ],
+  [
+    files.disklessPostgres,
+    'a folder that was restored from PostgreSQL opens',
+    (release) => checkDiskless(release, 'postgres', 'folder'),
+  ],
+  [
+    files.disklessMysql,
+    'a node without a disk continues from MySQL',
+    (release) => checkDiskless(release, 'mysql', 'journal'),
+  ],
+  [
+    files.disklessMysql,
+    'a backup restores into MySQL, with its messages',
+    (release) => checkDiskless(release, 'mysql', 'backup'),
+  ],
+  [
+    files.lostFolder,
+    'a journal that expects no messages opens without its folder',
+    checkLostFolder,
+  ],
 ]

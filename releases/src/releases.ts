@@ -26,6 +26,9 @@ export const snapshotFiles = {
   partitions: 'partitions.tar.gz',
   repair: 'repair.tar.gz',
   raftDirectory: 'raft-directory.tar.gz',
+  disklessPostgres: 'diskless-postgres.tar.gz',
+  disklessMysql: 'diskless-mysql.tar.gz',
+  lostFolder: 'lost-folder.tar.gz',
 } as const
 
 export type SnapshotFile = (typeof snapshotFiles)[keyof typeof snapshotFiles]
@@ -41,6 +44,24 @@ const earlyFiles: Readonly<Record<string, readonly SnapshotFile[]>> = {
   '0157875': [names, project],
   '6ed8e4b': [names, project, standalone, cluster],
   '0.2.0': [...apiFiles, standalone, cluster, raft, kv, state, gateway],
+  '0.3.0': [
+    ...apiFiles,
+    standalone,
+    cluster,
+    raft,
+    kv,
+    state,
+    gateway,
+    snapshotFiles.workflows,
+    snapshotFiles.workflowCluster,
+    snapshotFiles.protocols,
+    snapshotFiles.runtime,
+    snapshotFiles.kvBackup,
+    snapshotFiles.ids,
+    snapshotFiles.partitions,
+    snapshotFiles.repair,
+    snapshotFiles.raftDirectory,
+  ],
 }
 
 export function listFilesOf(release: string): readonly SnapshotFile[] {

@@ -3,6 +3,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { startMysql } from '@settee/databases/mysql'
 import { startPostgres } from '@settee/databases/postgres'
 import { selectSupported } from './entry-points.ts'
 import { refuseLocalPaths } from './local-paths.ts'
@@ -27,28 +28,37 @@ export const snapshotWriters: Readonly<Record<SnapshotFile, Writer>> = {
   [snapshotFiles.project]: (root, target) =>
     packFixture(target, join(findMainPackage(root), 'templates', 'two-services'), 'src'),
   [snapshotFiles.standalone]: (root, target) => writeData(root, target, 'data'),
-  [snapshotFiles.cluster]: (root, target) => writeWithPostgres(root, target, 'data'),
+  [snapshotFiles.cluster]: (root, target) => writeWithDatabase(root, target, 'data'),
   [snapshotFiles.raft]: (root, target) => writeData(root, target, 'data', ['raft']),
   [snapshotFiles.kv]: (root, target) => writeData(root, target, 'kv'),
-  [snapshotFiles.state]: (root, target) => writeWithPostgres(root, target, 'state'),
+  [snapshotFiles.state]: (root, target) => writeWithDatabase(root, target, 'state'),
   [snapshotFiles.gateway]: (root, target) => writeData(root, target, 'gateway'),
   [snapshotFiles.workflows]: (root, target) => writeData(root, target, 'workflows'),
-  [snapshotFiles.workflowCluster]: (root, target) => writeWithPostgres(root, target, 'workflows'),
+  [snapshotFiles.workflowCluster]: (root, target) => writeWithDatabase(root, target, 'workflows'),
   [snapshotFiles.protocols]: (root, target) => writeData(root, target, 'protocols'),
   [snapshotFiles.runtime]: (root, target) => writeData(root, target, 'runtime'),
   [snapshotFiles.kvBackup]: (root, target) => writeData(root, target, 'kv-backup'),
   [snapshotFiles.ids]: (root, target) => writeData(root, target, 'ids'),
-  [snapshotFiles.partitions]: (root, target) => writeWithPostgres(root, target, 'partitions'),
+  [snapshotFiles.partitions]: (root, target) => writeWithDatabase(root, target, 'partitions'),
   [snapshotFiles.repair]: (root, target) => writeData(root, target, 'repair'),
   [snapshotFiles.raftDirectory]: (root, target) => writeData(root, target, 'raft-directory'),
+  [snapshotFiles.disklessPostgres]: (root, target) => writeWithDatabase(root, target, 'diskless'),
+  [snapshotFiles.disklessMysql]: (root, target) =>
+    writeWithDatabase(root, target, 'diskless', startMysql),
+  [snapshotFiles.lostFolder]: (root, target) => writeWithDatabase(root, target, 'lost-folder'),
 }
 
-async function writeWithPostgres(root: string, archive: string, kind: string): Promise<void> {
-  const postgres = await startPostgres()
+async function writeWithDatabase(
+  root: string,
+  archive: string,
+  kind: string,
+  start: () => Promise<{ url: string; stop(): Promise<void> }> = startPostgres,
+): Promise<void> {
+  const server = await start()
   try {
-    await writeData(root, archive, kind, [postgres.url])
+    await writeData(root, archive, kind, [server.url])
   } finally {
-    await postgres.stop()
+    await server.stop()
   }
 }
 

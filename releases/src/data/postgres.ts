@@ -5,7 +5,7 @@ import pg from 'pg'
 import { barrier } from 'settee'
 
 const listTables = `SELECT oid, oid::regclass::text AS name FROM pg_class
-  WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace ORDER BY 2`
+  WHERE relkind = 'r' AND relnamespace = current_schema()::regnamespace ORDER BY 2`
 
 const listColumnsAndConstraints = `SELECT attnum AS position, concat_ws(' ', quote_ident(attname),
     format_type(atttypid, atttypmod), CASE attgenerated
@@ -20,14 +20,14 @@ const listWritableColumns = `SELECT quote_ident(attname) AS text FROM pg_attribu
   WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum`
 
 const listViews = `SELECT format('CREATE VIEW %I AS %s', viewname, rtrim(definition, ';')) AS text
-  FROM pg_views WHERE schemaname = 'public' ORDER BY 1`
+  FROM pg_views WHERE schemaname = current_schema() ORDER BY 1`
 
 const listIndexes = `SELECT pg_get_indexdef(indexrelid) AS text FROM pg_index
   WHERE indrelid = $1 AND indexrelid NOT IN (SELECT conindid FROM pg_constraint)`
 
 const listSequences = `SELECT format('CREATE SEQUENCE %I; SELECT setval(%L, %s)',
     sequencename, sequencename, last_value) AS text
-  FROM pg_sequences WHERE schemaname = 'public' AND last_value IS NOT NULL ORDER BY 1`
+  FROM pg_sequences WHERE schemaname = current_schema() AND last_value IS NOT NULL ORDER BY 1`
 
 export async function withPool<Value>(
   url: string,
@@ -53,7 +53,10 @@ export async function findCheckpoint(url: string): Promise<number> {
   return (await withPool(url, (pool) => pool.query<{ number: number }>(sql))).rows[0]!.number
 }
 
-/** All sequences, tables, rows and views as SQL, because the PostgreSQL from npm comes without `pg_dump`. */
+/**
+ * The sequences, tables, rows and views of the pool's default schema as SQL, because the PostgreSQL
+ * from npm comes without `pg_dump`.
+ */
 export async function dumpDatabase(pool: pg.Pool): Promise<string> {
   const textsOf = async (sql: string, ...values: unknown[]): Promise<string[]> =>
     (await pool.query<{ text: string }>(sql, values)).rows.map(({ text }) => text)
