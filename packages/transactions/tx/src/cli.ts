@@ -37,9 +37,15 @@ export const cli: ModuleCli<typeof txApi.methods> = {
       run: runWithXids,
       render: renderTransaction,
     },
-    repairBranch: { run: runWithXids, render: renderTransaction },
+    // The answers of repairBranch and retry are sent before the branch is called, so they still
+    // have the previous error.
+    repairBranch: {
+      run: runWithXids,
+      render: ({ xid }, { branchId, choice }) =>
+        `Accepted the choice "${choice}" for branch ${branchId}.\n` +
+        printableLine(`For the result: settee tx show ${xid}`),
+    },
     stuck: { render: renderStuck },
-    // The answer is sent before the branch is called, so it still has the previous error.
     retry: {
       run: runWithXids,
       render: ({ xid }) =>

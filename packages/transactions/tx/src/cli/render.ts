@@ -1,16 +1,12 @@
 /** The output of the `settee tx` commands that list or show transactions. */
 import type { Shown } from '@settee/boot/internal/api'
-import {
-  formatAge,
-  formatInstant,
-  formatLabel,
-  formatPairs,
-  paragraphs,
-} from '@settee/boot/internal/cli'
+import { formatAge, formatInstant, formatLabel, paragraphs } from '@settee/boot/internal/cli'
 import { formatArchiveStatus, renderFields, renderTable, section } from '@settee/boot/internal/cli'
 import type { ResponseOf } from '@settee/kit/internal'
 import type { txApi } from '../api.ts'
 import { stateLabels, statusLabels, xaOutcomeLabels } from '../labels.ts'
+import { renderDirtyRows, renderRepairSteps } from './render-repair.ts'
+import { shortenXid } from './requests.ts'
 
 type Methods = typeof txApi.methods
 type Response<Name extends keyof Methods> = Shown<ResponseOf<Methods[Name]>>
@@ -45,8 +41,7 @@ export function renderTransactions({ items, next, archive }: Response<'transacti
   return paragraphs(
     renderTable(items, {
       columns: {
-        // The commands accept the id in place of the xid, which is twice as wide.
-        id: ({ xid }) => xid.slice(xid.lastIndexOf(':') + 1),
+        id: ({ xid }) => shortenXid(xid),
         name: (one) => one.name,
         key: (one) => one.key,
         state: (one) => formatLabel(stateLabels, 'state', one.state),
@@ -63,7 +58,8 @@ export function renderTransactions({ items, next, archive }: Response<'transacti
 }
 
 export function renderTransaction(transaction: Transaction): string {
-  const { endedAt, waitingFor, failingBranch } = transaction
+  const { endedAt, waitingFor, failingBranch, branches } = transaction
+  const branchToRepair = branches.find((one) => one.type === 'AT' && one.isRepairable)
   return paragraphs(
     renderFields({
       xid: transaction.xid,
@@ -72,12 +68,12 @@ export function renderTransaction(transaction: Transaction): string {
       application: transaction.application,
       state: describeState(transaction),
       reason: withStatusLabels(transaction.reason),
-      progress: waitingFor,
+      progress: waitingFor && withStatusLabels(waitingFor),
       started: formatInstant(transaction.beganAt),
       ended: endedAt !== null && formatInstant(endedAt),
       timeout: formatAge(transaction.timeoutMs),
     }),
-    section('Branches', renderBranches(transaction.branches)),
+    section('Branches', renderBranches(branches)),
     failingBranch !== undefined &&
       section(
         `Branch ${failingBranch.branchId} fails to ${failingBranch.direction === 'commit' ? 'commit' : 'roll back'}`,
@@ -85,14 +81,26 @@ export function renderTransaction(transaction: Transaction): string {
           since: formatInstant(failingBranch.since),
           attempts: failingBranch.attemptCount,
           error: withStatusLabels(failingBranch.lastError),
-          'after tx resolve': failingBranch.manualStep,
+          // Resolving would restore no rows.
+          'after tx resolve': !hasBlockedUndo(failingBranch) && failingBranch.manualStep,
           data: failingBranch.data,
         }),
       ),
-    ...transaction.branches.map(renderChangedRows),
+    ...branches.filter((one) => !hasSucceeded(one)).map((one) => renderDirtyRows(transaction, one)),
+    branchToRepair !== undefined && renderRepairSteps(transaction.xid, branchToRepair.branchId),
     section('Locks', renderLocks(transaction.locks)),
     section('Timeline', renderTimeline(transaction.timeline)),
   )
+}
+
+/** Whether the last attempt to roll back an AT branch has found that it needs an operator. */
+function hasBlockedUndo({ type, lastError }: Response<'stuck'>[number]): boolean {
+  return type === 'AT' && lastError === 'PhaseTwo_RollbackFailed_Unretryable'
+}
+
+/** The API still returns the error and the rows of such a branch's last failed attempt. */
+function hasSucceeded({ status }: Transaction['branches'][number]): boolean {
+  return status === 'PhaseTwo_Committed' || status === 'PhaseTwo_Rollbacked'
 }
 
 /** The state, and the status if it adds information, as in `waiting (retrying commit)`. */
@@ -132,30 +140,16 @@ function renderBranches(branches: Transaction['branches']): string {
       attempts: (one) => one.attemptCount,
     },
     uncut: ['branch', 'status'],
-    note: ({ statement, lastError, nextAttemptAt }) =>
+    cutAtStart: ['resource'],
+    note: (one) =>
       [
-        statement,
-        lastError && withStatusLabels(lastError),
-        nextAttemptAt && `next attempt at ${formatInstant(nextAttemptAt)}`,
+        one.statement,
+        !hasSucceeded(one) && one.lastError && withStatusLabels(one.lastError),
+        one.nextAttemptAt && `next attempt at ${formatInstant(one.nextAttemptAt)}`,
       ]
         .filter(Boolean)
         .join('; '),
   })
-}
-
-/** The rows that have stopped a rollback. They are not cut, because an operator decides by them. */
-function renderChangedRows({ branchId, dirty }: Transaction['branches'][number]): string {
-  if (dirty === null) return ''
-  return section(
-    dirty.rows.length === 0
-      ? `Why branch ${branchId} cannot be undone`
-      : `Rows of branch ${branchId} that were changed outside the transaction`,
-    renderFields({
-      error: dirty.message,
-      ...Object.fromEntries(dirty.rows.map((row, index) => [`row ${index + 1}`, formatPairs(row)])),
-      'more rows': dirty.omittedRows > 0 && dirty.omittedRows,
-    }),
-  )
 }
 
 function renderLocks(locks: Transaction['locks']): string {
@@ -168,6 +162,7 @@ function renderLocks(locks: Transaction['locks']): string {
       since: (one) => formatInstant(one.since),
     },
     uncut: ['branch'],
+    cutAtStart: ['resource'],
     optional: ['since'],
   })
 }
@@ -202,9 +197,14 @@ export function renderStuck(branches: Response<'stuck'>): string {
     },
     uncut: ['xid', 'branch'],
     optional: ['since'],
+    cutAtStart: ['resource'],
     empty: 'No stuck branches.',
-    footnote: ({ branchId, attemptCount, lastError }) =>
-      `${branchId}, attempt ${attemptCount}: ${lastError}`,
+    footnote: (one) => {
+      const cause = hasBlockedUndo(one)
+        ? `the rollback has stopped, usually because rows were changed outside the transaction; see settee tx show ${shortenXid(one.xid)}`
+        : withStatusLabels(one.lastError)
+      return `${one.branchId} (${one.resourceId}), attempt ${one.attemptCount}: ${cause}`
+    },
   })
 }
 

@@ -18,6 +18,11 @@ export function readStateLabel(request: Fields): Fields {
   return state === undefined ? request : { ...request, state }
 }
 
+/** The transaction id. The commands accept it in place of the xid, which is twice as wide. */
+export function shortenXid(xid: string): string {
+  return xid.slice(xid.lastIndexOf(':') + 1)
+}
+
 /** Runs a command whose XID argument may be the bare transaction id. */
 export async function runWithXids(
   { requests, client }: CommandContext,
