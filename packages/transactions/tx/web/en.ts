@@ -93,7 +93,7 @@ export const en = {
   'repair.hint':
     'These rows were changed outside global transactions. Choose which values to keep; all other rows of the branch are rolled back. The rows stay locked until then.',
   'repair.hintUnknown':
-    'The application did not report which rows block the rollback. Correct them manually, then retry with the first choice.',
+    'The application did not report which rows block the rollback. Correct them manually, then retry.',
   'repair.statement': 'The branch ran',
   'repair.column': 'Column',
   'repair.before': 'Before',
@@ -101,8 +101,13 @@ export const en = {
   'repair.now': 'Now',
   'repair.beforeHint':
     'Restore the values from before this transaction. The outside change is lost.',
-  'repair.afterHint': 'Restore the values that this transaction wrote. The outside change is lost.',
-  'repair.nowHint': 'The rows stay as they are now; nothing is written.',
+  'repair.afterHint':
+    'Restore the values that this transaction wrote. The outside change is lost, and the change of this failed transaction is not undone.',
+  'repair.nowHint':
+    'Keep what is in the database, including later edits. The change of this failed transaction is not undone, so correct the rows first. A row that equals "After" again is rolled back.',
+  'repair.readAt': '"Now" was read at {time}, and does not show later edits.',
+  'repair.retryHint':
+    'A retry reads the rows again, and rolls the branch back if nothing blocks it.',
   'repair.noRow': 'no row',
   'repair.omitted': '{count} more row is not shown. | {count} more rows are not shown.',
   'repair.choose': 'Which values should the rows keep?',
@@ -154,6 +159,7 @@ export const en = {
   'xa.hint':
     'Correct its rows in the database, then continue the transaction. Its other open branches keep their locks until then.',
   'xa.continue': 'Continue',
+  'xa.effect': 'The rows stay as they are now; nothing is written.',
   'xa.confirm': 'Are the rows of this branch correct now?',
   'xa.orphan': 'A prepared XA branch: its rows are locked. Keep commits it, Undo rolls it back.',
 

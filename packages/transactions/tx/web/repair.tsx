@@ -3,22 +3,27 @@
  * now, and the SQL that each choice would run.
  */
 import { WarningFilled } from '@ant-design/icons'
-import { CopyButton, ReasonDialog, useMessages } from '@settee/console/internal/web'
+import { CopyButton, ReasonDialog, useMessages, useServerNow } from '@settee/console/internal/web'
 import { Radio } from 'antd'
 import { useId, useState, type ReactNode } from 'react'
+import { findReportTime } from '../src/admin/report-time.ts'
 import type { Branch, DirtyRow, RepairChoice, TransactionDetail } from '../src/api.ts'
 import { tx } from './api.ts'
 import { images } from './dirty-cells.ts'
 import { nameActor, translateReason } from './explain.ts'
 import { RowImages } from './row-images.tsx'
 import { pageMessages } from './page-messages.ts'
+import { RetryButton } from './stuck-notice.tsx'
 
 export function RepairNotice(props: { readonly transaction: TransactionDetail }): ReactNode {
   const { transaction } = props
   const branch = transaction.branches.find(({ isRepairable }) => isRepairable)
   if (branch === undefined) return null
-  const Notice = branch.type === 'XA' ? XaRepair : Repair
-  return <Notice key={branch.branchId} xid={transaction.xid} branch={branch} />
+  return branch.type === 'XA' ? (
+    <XaRepair key={branch.branchId} xid={transaction.xid} branch={branch} />
+  ) : (
+    <Repair key={branch.branchId} transaction={transaction} branch={branch} />
+  )
 }
 
 /** XA stores no row images, so there is nothing to choose. */
@@ -43,7 +48,7 @@ function XaRepair({ xid, branch }: { readonly xid: string; readonly branch: Bran
             title={t('xa.confirm')}
             isPrimary
           >
-            <p>{t('repair.nowHint')}</p>
+            <p>{t('xa.effect')}</p>
           </ReasonDialog>
         </div>
       </div>
@@ -51,8 +56,15 @@ function XaRepair({ xid, branch }: { readonly xid: string; readonly branch: Bran
   )
 }
 
-function Repair({ xid, branch }: { readonly xid: string; readonly branch: Branch }): ReactNode {
-  const { t } = useMessages(pageMessages)
+function Repair(props: {
+  readonly transaction: TransactionDetail
+  readonly branch: Branch
+}): ReactNode {
+  const { t, format } = useMessages(pageMessages)
+  const { transaction, branch } = props
+  const { xid, timeline } = transaction
+  const readAt = findReportTime(timeline, branch.branchId)
+  const now = useServerNow()
   const id = useId()
   const { dirty, order, clientId, lastError, statement } = branch
   const rows = dirty?.rows ?? []
@@ -84,6 +96,15 @@ function Repair({ xid, branch }: { readonly xid: string; readonly branch: Branch
         {omittedCount === 0 ? null : (
           <p className="quiet">{t('repair.omitted', { count: omittedCount })}</p>
         )}
+        <p>
+          {rows.length === 0 || readAt === undefined
+            ? null
+            : `${t('repair.readAt', { time: format.time(readAt, now) })} `}
+          {t('repair.retryHint')}
+        </p>
+        <div>
+          <RetryButton xid={xid} hint={t('repair.retryHint')} />
+        </div>
         <RepairForm xid={xid} branch={branch} rows={rows} />
       </div>
     </section>

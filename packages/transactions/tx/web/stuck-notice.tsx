@@ -39,20 +39,27 @@ export function StuckNotice({ branch }: { readonly branch: FailingBranch }): Rea
   )
 }
 
+export function RetryButton(props: { readonly xid: string; readonly hint: string }): ReactNode {
+  const { t } = useMessages(pageMessages)
+  return (
+    <ReasonDialog
+      api={tx}
+      method="retry"
+      request={{ xid: props.xid }}
+      action={t('stuck.retry')}
+      title={t('stuck.retryTitle')}
+    >
+      <p>{props.hint}</p>
+    </ReasonDialog>
+  )
+}
+
 export function BranchActions({ branch }: { readonly branch: FailingBranch }): ReactNode {
   const { t } = useMessages(pageMessages)
   const { xid, branchId, direction } = branch
   return (
     <div className="stuck-actions">
-      <ReasonDialog
-        api={tx}
-        method="retry"
-        request={{ xid }}
-        action={t('stuck.retry')}
-        title={t('stuck.retryTitle')}
-      >
-        <p>{t('stuck.retryHint')}</p>
-      </ReasonDialog>
+      <RetryButton xid={xid} hint={t('stuck.retryHint')} />
       {/* The key closes an open dialog if this branch ends, so that the dialog cannot resolve the next branch. */}
       <ReasonDialog
         key={branchId}

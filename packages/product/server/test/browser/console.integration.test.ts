@@ -175,6 +175,8 @@ describe('the console in Chromium', () => {
     await assertNoHorizontalScrolling(page, 'the repair of rows')
     await keepScreenshot(page, '390-broken-transaction')
     await page.setViewportSize(wide)
+    await expectText(/"Now" was read at \d/)
+    await tabTo(page, 'Retry now')
     assert.equal(await page.getByRole('button', { name: 'Apply' }).isDisabled(), true)
     await tabTo(page, /^Before/)
     await page.keyboard.press('Space')
