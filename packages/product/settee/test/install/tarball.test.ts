@@ -226,11 +226,13 @@ test("an application's declarations name the types of Settee by the package", as
       export const add = s.workflowRequest<string, number>('add')
       export const total = s.workflowQuery<void, number>('total')
       export const bank = s.defineLimit('bank', { concurrency: 1 })
+      // @ts-expect-error The member is internal.
+      export type Hidden = s.AppContext['meter']['remove']
       export const saga = s.defineSaga<{ id: string }>('x')
       export const app = s.createApp({ name: 'a' }).use(s.serve(contract, { get: () => 1, tell() {} }))
       export const use = (h: s.House) => ({ tx: s.transactions(h), c: s.client(h, contract), p: s.producer(h), j: s.jobs(h) })`,
   })
-  const flags = ['--declaration', '--emitDeclarationOnly', '--module', 'nodenext', '--skipLibCheck']
+  const flags = ['--declaration', '--emitDeclarationOnly', '--module', 'nodenext']
   const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules/@types')]
   await project.run('node', tsc, 'declared.mts', ...flags, ...types)
   const declarations = readFileSync(join(project.folder, 'declared.d.mts'), 'utf8')

@@ -19,9 +19,10 @@ export function withProcessStart<Ending extends StepEnding>(
 
 /** In a rolling deployment, an old process can make the mistake after the new one has started. */
 export function mayHaveFix(
-  { incident, at, processStartedAt = Infinity }: StepEnding & { readonly at: number },
+  ending: StepEnding & { readonly at: number },
   startedAt = -Infinity,
 ): boolean {
+  const { incident, at, processStartedAt = Infinity } = ending
   if (incident !== 'mistake' || startedAt === processStartedAt) return false
   return startedAt > Math.min(at, processStartedAt + deploymentMs)
 }

@@ -111,8 +111,8 @@ export function slowDown(pauseMs: number, { length }: readonly StepEnding[]): nu
   return Math.ceil(Math.max(pauseMs, excess < 0 ? 0 : Math.min(minMs * factor ** excess, maxMs)))
 }
 
-export function isMistake({ incident }: StepEnding): boolean {
-  return incident === 'mistake'
+export function isMistake(ending: StepEnding): boolean {
+  return ending.incident === 'mistake'
 }
 
 /**
