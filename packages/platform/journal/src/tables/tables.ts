@@ -220,7 +220,7 @@ export class Tables {
     return tableError(
       'SETTEE_JOURNAL_TABLE_UNUSABLE',
       `${name} cannot be created or read in ${this.shown} (${messageOf(cause)}); let the user of ` +
-        '--journal create tables, or run the statements under "Database rights" in the manual',
+        '--journal create tables, or start a node once with a user who may; see "Database rights" in the manual',
       { cause },
     )
   }
