@@ -75,6 +75,9 @@ function borrowConnections(sequelize: Sequelize, setup: Setup): void {
     getConnection: async () =>
       'getConnection' in pool ? (await pool.getConnection()).connection : pool.connect(),
     releaseConnection: (connection: { release(): void }) => connection.release(),
+    // Sequelize calls this after a failed COMMIT.
+    destroyConnection: (connection: { destroy?(): void; release(destroys: true): void }) =>
+      connection.destroy ? connection.destroy() : connection.release(true),
   })
 }
 

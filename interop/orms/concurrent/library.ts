@@ -55,11 +55,11 @@ export async function finish(
 ): Promise<void> {
   try {
     await work
+    await local.commit()
   } catch (error) {
     await local.rollback()
     throw error
   }
-  await local.commit()
 }
 
 export async function inSavepoint(

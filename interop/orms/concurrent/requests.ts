@@ -7,6 +7,7 @@ import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { barrier } from '@settee/tx'
 import type { Library, OpenLibrary, Write } from './library.ts'
+import { checkMissingAwait } from './missing-await.ts'
 import { createSetup, type Setup } from './setup.ts'
 
 const requestCount = 100
@@ -42,6 +43,7 @@ export function testRequests(library: Library, rounds: 'mixed' | 'each form'): v
           const load = new Load(setup, open)
           for (const [name, forms] of group(formsOf(open)))
             await t.test(name, () => load.checkTransactions(forms))
+          await t.test('a missing await rolls back', () => checkMissingAwait(setup, open))
           if (mode === 'XA') return
           for (const [name, writes] of group(localWritesOf(open)))
             await t.test(`${name} behind a barrier`, () => load.checkBarrier(writes))

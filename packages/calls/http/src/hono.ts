@@ -139,7 +139,7 @@ async function serve(
     const params = pattern?.includes(':') === true ? paramsOf(req, routeIndex) : undefined
     await request.start(params, next)
     if (hono.error !== undefined) await replaceDefaultResponse(hono, request, hono.error)
-    const check = hono.res.status < 400 ? request.checkAwaited() : undefined
+    const check = hono.res.status < 400 ? request.checkReturned() : undefined
     if (check !== undefined) await check
   } catch (error) {
     replaceResponse(hono, error)

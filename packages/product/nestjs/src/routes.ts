@@ -247,7 +247,7 @@ function createTrustInterceptor(trustsCaller: HttpOptions['trustsCaller']): Nest
       const { request } = exchange
       const results = runWithContext(request.context, () => next.handle())
       // Nest responds when the Observable completes, so unfinished work still fails the request.
-      return concat(results, defer(async () => request.checkAwaited()).pipe(ignoreElements()))
+      return concat(results, defer(async () => request.checkReturned()).pipe(ignoreElements()))
     },
   }
 }

@@ -6,7 +6,13 @@
  * the connection reports the conflict through the request context instead.
  */
 import type { Conflict, Outcome } from '@settee/drivers/internal'
-import { branchXid, currentContext, runWithContext, type SetteeError } from '@settee/kit/internal'
+import {
+  branchXid,
+  currentContext,
+  runWithContext,
+  trackWork,
+  type SetteeError,
+} from '@settee/kit/internal'
 import { txError } from '@settee/tx/internal/resource'
 import { retryOnConflict, type LockEnvironment } from './global-lock.ts'
 
@@ -40,9 +46,13 @@ function currentAttempt(): Attempt | undefined {
  * @throws SETTEE_TX_LOCK_CONFLICT when the rows are held longer than `lockWaitMs` of the database,
  *   and any error of `work`.
  */
-export async function retryOnLockConflict<Result>(
+export function retryOnLockConflict<Result>(
   work: () => Result | PromiseLike<Result>,
 ): Promise<Result> {
+  return trackWork('retryOnLockConflict', runUntilFree(work))
+}
+
+async function runUntilFree<Result>(work: () => Result | PromiseLike<Result>): Promise<Result> {
   const [xid, outer] = [branchXid(), currentAttempt()]
   let environment: LockEnvironment | undefined
   async function runOnce(): Promise<Outcome<Result>> {

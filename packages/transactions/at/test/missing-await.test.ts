@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { inspect } from 'node:util'
+import { retryOnLockConflict } from '@settee/at/postgres'
 import { onCleanUp } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
 import type pg from 'pg'
@@ -11,6 +12,7 @@ const update = 'UPDATE account SET money = 0 WHERE id < 2'
 const calls: Record<string, (fixture: Fixture, client: pg.PoolClient) => Promise<unknown>> = {
   'pool.query': ({ ordinary }) => ordinary.query(update),
   'pool.transaction': ({ ordinary }) => ordinary.transaction((client) => client.query(update)),
+  retryOnLockConflict: ({ ordinary }) => retryOnLockConflict(() => ordinary.query(update)),
   'client.query': (_, client) => client.query(update),
   'execute of postgres.js': ({ sql }) => sql.unsafe(update).execute(),
   'sql.begin': ({ sql }) => sql.begin((scope) => scope.unsafe(update)),

@@ -81,6 +81,7 @@ function currentPendingWork(): CoveredWork | undefined {
 export class PendingWork {
   readonly xid: string | undefined
   readonly #names = new Map<Promise<unknown>, string>()
+  #trackedCount = 0
   #failures: Set<{ readonly message: string }> | undefined
 
   /** @param context the context in which the function will run. It must not be shared yet. */
@@ -113,6 +114,7 @@ export class PendingWork {
       },
     )
     this.#names.set(tracked, name)
+    this.#trackedCount++
     return tracked
   }
 
@@ -125,9 +127,14 @@ export class PendingWork {
     fail: (message: string) => Error,
   ): Promise<Result> {
     const value = await result
+    const trackedCount = this.#trackedCount
+    // An ORM reaches its driver only after further microtasks, and Prisma after a tick in between.
+    // Unlike a turn of the event loop, this wait lets no I/O delay the commit.
+    await new Promise(afterMicrotasks)
+    await new Promise(afterMicrotasks)
     // Wait one turn of the event loop, because work that has received its response may still be
-    // cleaning up.
-    if (this.#names.size > 0) await new Promise(setImmediate)
+    // cleaning up, and a BEGIN that needed no round trip is followed by further statements.
+    if (this.#names.size > 0 || this.#trackedCount > trackedCount) await new Promise(setImmediate)
     if (this.#names.size > 0) throw fail(this.#describe())
     const failure = this.#failures?.values().next().value
     if (failure !== undefined) throw fail(failure.message)
@@ -143,6 +150,11 @@ export class PendingWork {
     const workNames = `${names.slice(0, maxNames).join(', ')}${suffix}`
     return `${workNames} had not ended when the function that began it returned; await it there`
   }
+}
+
+/** A tick that is queued from a microtask runs after all microtasks. */
+function afterMicrotasks(resolve: (value?: unknown) => void): void {
+  process.nextTick(resolve)
 }
 
 function silenceResults(pending: CoveredWork): void {

@@ -205,7 +205,7 @@ export class RouteRequest {
   /** Like `start`, and checks that `handle` has awaited its work. The caller must still call `end`. */
   async run<Result>(params: unknown, handle: () => Result): Promise<Awaited<Result>> {
     const result = await this.start(params, async () => await handle())
-    await this.checkAwaited()
+    await this.checkReturned()
     return result
   }
 
@@ -215,6 +215,14 @@ export class RouteRequest {
    */
   checkAwaited(): Promise<void> | undefined {
     return this.#caller?.hasPendingWork() === true ? this.#caller.finish() : undefined
+  }
+
+  /**
+   * Like `checkAwaited`, for a handler that has returned. It also notices work that is about to start.
+   * @internal
+   */
+  checkReturned(): Promise<void> | undefined {
+    return this.#caller?.context.xid === undefined ? undefined : this.#caller.finish()
   }
 
   /** Records an error that somebody else answers, for the span and the guard. */

@@ -3,7 +3,13 @@
  * hands it out. The pool is modified in place.
  */
 import { branchXid } from '@settee/kit/internal'
-import { bindCallbacks, runOutside, trackStatement, withCaller } from '../caller-context.ts'
+import {
+  bindCallbacks,
+  runOutside,
+  trackAcquisition,
+  trackStatement,
+  withCaller,
+} from '../caller-context.ts'
 import { installPrismaHook } from '../prisma/tracing-hook.ts'
 import { interceptConnection, refuseImport } from './mariadb-connection.ts'
 import {
@@ -66,10 +72,8 @@ export function interceptPool(
     execute: withCallerContext(execute),
     batch: withCallerContext(batch),
     importFile: getConnection.length === 0 ? importWithPromises : importWithCallbacks,
-    getConnection: (...args) => {
-      const boundArgs = bindCallbacks(args)
-      return runOutside(() => getConnection.apply(pool, boundArgs))
-    },
+    getConnection: (...args) =>
+      trackAcquisition(args[0], (callback) => runOutside(() => getConnection.call(pool, callback))),
     removeAllListeners: (...args) => {
       removeListeners(...args)
       listen()

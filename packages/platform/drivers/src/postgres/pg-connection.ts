@@ -148,6 +148,8 @@ export class PgConnection implements InternalQueryHost {
   /** The query that AT mode is handling, with exclusive use of the connection. */
   #heldQuery: DriverQuery | undefined
   #isHeldQueryFailed = false
+  /** Ends the tracking of a query that the driver sends unchanged. */
+  #endRead: (() => void) | undefined
   /** The span and timing of the current query; undefined if tracing and metrics are off. */
   #statement: WatchedStatement | undefined
   /** The driver's active query between internal statements. It only receives connection errors. */
@@ -192,6 +194,7 @@ export class PgConnection implements InternalQueryHost {
     connection.prependOnceListener('end', () => {
       this.isLost = true
       this.#statement?.end(new Error('the connection has ended'))
+      this.#endRead?.()
     })
     const { connect, end } = client as unknown as Record<'connect' | 'end', Method>
     override(client, 'connect', (...args: unknown[]) => {
@@ -333,7 +336,7 @@ export class PgConnection implements InternalQueryHost {
     callWithContext(this.#lastContext, () => heldQuery.handleError(error, this.#client.connection))
   }
 
-  #release(query: DriverQuery, { isBound }: Caller, outcome: Outcome): void {
+  #release(query: DriverQuery, { isBound, isPooled }: Caller, outcome: Outcome): void {
     const client = this.#client
     const { connection } = client
     client.removeListener('error', ignoreError)
@@ -346,6 +349,9 @@ export class PgConnection implements InternalQueryHost {
     try {
       if (outcome === undefined) {
         if (!isBound) keepCalls(query, true)
+        // A write may follow this read, as in the `save` of an ORM.
+        if (!isPooled && query instanceof this.#Query)
+          void trackStatement(query.text, new Promise<void>((end) => (this.#endRead = end)))
         this.#submit(query)
       } else if ('error' in outcome) query.handleError(outcome.error, connection)
       else if ('conflict' in outcome) {
@@ -359,6 +365,7 @@ export class PgConnection implements InternalQueryHost {
   #endStatement(error?: unknown): void {
     this.#statement?.end(error)
     this.#statement = undefined
+    this.#endRead?.()
   }
 
   /** Sends the query in the same way as the driver. */

@@ -16,6 +16,7 @@ import {
   keepContext,
   override,
   runOutside,
+  trackAcquisition,
   trackStatement,
 } from '../caller-context.ts'
 import { branchError } from '../errors.ts'
@@ -129,7 +130,8 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
   bindAcquireEvent(pool)
   let isRetryableQuery = false
   override(pool, 'connect', (...args: unknown[]) => {
-    if (!isRetryableQuery) return connect.call(pool, bindCallbacks(args)[0])
+    if (!isRetryableQuery)
+      return trackAcquisition(args[0], (callback) => connect.call(pool, callback))
     // This is the call that the driver's own `query` makes.
     const callback = args[0] as Method
     const onConnected: Method = (error, client, done) => {

@@ -71,7 +71,7 @@ export class TransactionRunner {
     try {
       result = await runWithContext(context, work)
       held?.close()
-      if (!pendingWork.isEmpty) await pendingWork.finish(0, (text) => notAwaitedError(name, text))
+      await pendingWork.finish(0, (text) => notAwaitedError(name, text))
       holds.canWithdraw = false
       if (holds.unfinishedWork !== undefined) await holds.settle(clock, timesOutAtMs)
       if (clock.monotonic() > timesOutAtMs) throw timedOutError(xid, timeoutMs)

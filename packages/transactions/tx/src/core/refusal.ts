@@ -203,7 +203,7 @@ function explainEnd(transaction: EndRecord, now: number): string {
     `${describeDecision(transaction, ending)} ${now - ending.at} ms before this request and ` +
     `${ending.at - beganAt} ms after it began${reason}; ` +
     'late requests come from work that outlived its caller: ' +
-    'let the call time out before the transaction does'
+    'await that work, or let the call time out before the transaction does'
   )
 }
 

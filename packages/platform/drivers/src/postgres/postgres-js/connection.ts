@@ -4,7 +4,7 @@
  */
 import type { Writable } from 'node:stream'
 import { branchXid, type SetteeError } from '@settee/kit/internal'
-import { override } from '../../caller-context.ts'
+import { override, trackStatement } from '../../caller-context.ts'
 import { branchError } from '../../errors.ts'
 import { refuse } from '../../refuse.ts'
 import { inDriver, watchStatement, runForStatement } from '../../watch-statement.ts'
@@ -17,7 +17,7 @@ import { copyInProgressError, resolveWithStream, sendCopy } from './copy-stream.
 import type { JsQuery, JsRoot, JsSql } from './driver.ts'
 import type { LeaseLike } from './lease.ts'
 import { toInternalQuery } from './query-text.ts'
-import { hookQueries, type Run } from './query-hook.ts'
+import { hookQueries } from './query-hook.ts'
 import { watchQuery } from './watch-query.ts'
 
 export type Work = (...args: never[]) => unknown
@@ -90,7 +90,7 @@ export class JsConnection {
   }
 
   /** Runs the application's queries in order. */
-  readonly #run: Run = (query, send) => {
+  readonly #run = (query: JsQuery, send: () => void): Promise<void> => {
     const xid = branchXid()
     return this.#enqueue(async () => {
       // Describing a statement does not run it.
@@ -160,7 +160,7 @@ export class JsConnection {
   /** Returns a reserved `sql` function that has AT mode until it is released. */
   reserve(): JsSql {
     const { sql } = this.#lease
-    hookQueries(sql, this.#run)
+    hookQueries(sql, (query, send) => trackStatement(query.strings[0], this.#run(query, send)))
     override(sql, 'release', () => {
       void this.#rollBack(undefined).finally(() => this.#lease.release())
     })

@@ -94,7 +94,8 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
   })
   override(sql, 'reserve', async () => {
     if (branchXid() !== undefined) {
-      return new JsConnection(environment, sql, await leaseConnection(sql)).reserve()
+      const lease = await trackStatement('reserve', leaseConnection(sql))
+      return new JsConnection(environment, sql, lease).reserve()
     }
     const reserved = await reserve()
     const { release } = reserved
