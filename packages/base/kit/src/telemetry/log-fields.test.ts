@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { EventEmitter } from 'node:events'
 import { test } from 'node:test'
 import { defineErrors } from '../errors.ts'
 import { describeEntry } from './log-fields.ts'
@@ -22,6 +23,17 @@ test('secrets are never shown, by their type, their name or their place in a tex
   assert.match(text, /postgres:\/\/ada:\*\*\*@db\/shop/)
   assert.match(text, /"accept":"json"/)
   assert.match(text, /"tokenCount":7/)
+})
+
+test('a secret key is masked as a number and in a text', () => {
+  const fields = { secretKey: 4711, api_key: 4711, json: '{"secret_key":"4711"}' }
+  assert.doesNotMatch(jsonOf('secretKey=4711', fields), /4711/)
+})
+
+test('an error is logged without the connection that a pool has added to it', () => {
+  const error = Object.assign(new Error('lost'), { client: new EventEmitter(), peer: { id: 7 } })
+  const { fields } = describeEntry(error, undefined)
+  assert.deepEqual(Object.keys(fields['error'] as object), ['type', 'peer', 'stack'])
 })
 
 test('an expected error has its code, an unexpected one its stack as well', () => {

@@ -3,7 +3,7 @@
  *
  *     expected (a SetteeError, a system error)   code, message, cause
  *     a failed SQL statement                     also its stack, and the names in the schema
- *     any other error                            also its stack and its own properties
+ *     any other error                            also its stack and its own properties, except connections
  */
 import { innerErrorsOf, isSetteeError, messageOf } from '../errors.ts'
 import { remember } from '../collections/remember.ts'
@@ -31,12 +31,12 @@ const secretNamePattern =
  * Numbers are masked only under these names. Under other secret-like names, such as `tokenCount`, a
  * number is a count or a time.
  */
-const secretNumberNamePattern = /(?:pass(?:word|wd)|pwd|secret)$/i
+const secretNumberNamePattern = /(?:pass(?:word|wd)|pwd|secret|(?:api|private|secret)[-_]?key)$/i
 /** Matches a password in a URL, a value after a secret's name, and HTTP cookies and tokens. */
 const secretTextPatterns = [
   /(:\/\/[^\s/:@]*:)[^\s/]+(?=@)/g,
-  /((?:password|passwd|pwd|secret|token|api[-_]?key)\\?["']? ?[:=] ?\\?(["']))(?:\\.|(?!\2).)+/gi,
-  /((?:password|passwd|pwd|secret|token|api[-_]?key)=)[^\s"'&,;]+/gi,
+  /((?:password|passwd|pwd|secret|token|(?:api|secret)[-_]?key)\\?["']? ?[:=] ?\\?(["']))(?:\\.|(?!\2).)+/gi,
+  /((?:password|passwd|pwd|secret|token|(?:api|secret)[-_]?key)=)[^\s"'&,;]+/gi,
   /^((?:set-)?cookie: ).+/gim,
   /((?:authorization["']?[:=] ?["']?(?:\w+ )?|\bbearer ))[\w.~+/=-]{8,}/gi,
 ]
@@ -211,7 +211,9 @@ class FieldReader {
     const isStatement = hasStatement(error as Error & ErrorFields)
     const isShown = (key: string): boolean =>
       isStatement ? schemaKeyPattern.test(key) : !standardErrorKeys.has(key)
-    const extraProperties = isExpected ? [] : Object.entries(error).filter(([key]) => isShown(key))
+    const extraProperties = isExpected
+      ? []
+      : Object.entries(error).filter(([key, value]) => isShown(key) && !isConnection(value))
     const inner = depth < maxDepth ? innerErrorsOf(error).map(asError) : []
     const properties: (readonly [string, unknown])[] = [
       ['code', code],
@@ -232,6 +234,12 @@ class FieldReader {
 const standardErrorKeys = new Set(['code', 'name', 'message', 'stack', 'cause'])
 /** The properties of a database's error that never contain a value. */
 const schemaKeyPattern = /^(?:errno|sqlState|(?:schema|table|column|constraint)(?:_name)?)$/
+
+/** Recognises an event emitter without a JSON form, such as the client that `pg` adds to an error. */
+function isConnection(value: unknown): boolean {
+  const object = Object(value) as object
+  return 'removeListener' in object && !('toJSON' in object)
+}
 
 /** Prisma has the database's error as a plain object, whose other properties contain values. */
 function asError(cause: unknown): unknown {
