@@ -183,6 +183,16 @@ test('settee find prints a timeline in 100 columns, or what can be found', async
   assert.match(red!, /^ .*stopped until a person decides/)
   const unknown = await runSettee(['find', 'nobody', url])
   assert.match(unknown.stdout, /^Nothing was found for "nobody"\. You can search for an xid, /)
+  assert.match(unknown.stdout, /settee workflow list --attributes '?NAME=nobody/)
+})
+
+test('an answer that is not from a control plane is reported with its status', async (t) => {
+  const bodies = { 200: '<html>', 401: '', 404: '{"error":"Not Found"}' }
+  for (const [status, body] of Object.entries(bodies)) {
+    const url = await serveAnswers(t, (_, response) => response.writeHead(Number(status)).end(body))
+    const message = new RegExp(`something else answered with status ${status}.* mounted console`)
+    assertMessage(await runSettee(['incidents', url]), 1, message)
+  }
 })
 
 test('registry show lists the services if several match a short name', async (t) => {

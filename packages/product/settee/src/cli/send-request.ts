@@ -42,10 +42,11 @@ export async function sendRequest(
 ): Promise<unknown> {
   const { urls, tls, token, timeoutMs } = target
   const failures: string[] = []
+  let addressAdvice = 'start one with settee dev, or give its address with --url'
   const { admission, url: urlList } = await openAdmission({ ...tls, url: urls }, systemClock)
   for (const url of await orderUrls(urlList, token, admission)) {
     const address = `${url}/api/${path}`
-    let response: Response
+    let response: Response | undefined
     let responseBody: { error?: { message: string } }
     try {
       response = await admission.fetch(address, {
@@ -61,26 +62,41 @@ export async function sendRequest(
         return response.body
       responseBody = (await response.json()) as typeof responseBody
     } catch (error) {
-      const { cause, name, message } = error as Error
-      const summary = name === 'TimeoutError' ? `no answer within ${timeoutMs} ms` : message
-      const reason = `${url}: ${cause instanceof Error ? messageOf(cause) || cause.name : summary}`
-      if (verb !== 'GET' && !wasNeverSent(cause)) throw unansweredError(reason)
+      const foreign = error instanceof SyntaxError && response
+      const reason = foreign
+        ? describeForeignAnswer(url, foreign)
+        : `${url}: ${describeFailure(error as Error, timeoutMs)}`
+      if (verb !== 'GET' && !wasNeverSent((error as Error).cause)) throw unansweredError(reason)
+      if (foreign) addressAdvice = foreignAnswerAdvice
       failures.push(reason)
       continue
     }
     if (response.ok) return responseBody
-    const { status } = response
-    if (status === 502 && verb !== 'GET') throw unansweredError(`the leader behind ${url}`)
-    throw cliError('SETTEE_CLI_REFUSED', responseBody.error?.message ?? `status ${status}`, {
-      details: { status },
-    })
+    throw refusalError(url, verb, response, responseBody.error?.message)
   }
   const reason = failures.join('; ')
-  const remedy =
-    adviseOnTls(reason) ??
-    adviseOnClose(reason) ??
-    'start one with settee dev, or give its address with --url'
+  const remedy = adviseOnTls(reason) ?? adviseOnClose(reason) ?? addressAdvice
   throw cliError('SETTEE_CLI_UNREACHABLE', `no control plane answers (${reason}); ${remedy}`)
+}
+
+const foreignAnswerAdvice =
+  "check that --url leads to the control plane's own port (7091 by default), not to an application or its mounted console"
+
+function describeForeignAnswer(url: string, { status }: Response): string {
+  return `${url}: something else answered with status ${status}`
+}
+
+function describeFailure({ cause, name, message }: Error, timeoutMs: number): string {
+  if (cause instanceof Error) return messageOf(cause) || cause.name
+  return name === 'TimeoutError' ? `no answer within ${timeoutMs} ms` : message
+}
+
+/** @param message absent if the body is not an error of the API. */
+function refusalError(url: string, verb: string, response: Response, message?: string): Error {
+  const { status } = response
+  if (status === 502 && verb !== 'GET') return unansweredError(`the leader behind ${url}`)
+  const text = message ?? `${describeForeignAnswer(url, response)}; ${foreignAnswerAdvice}`
+  return cliError('SETTEE_CLI_REFUSED', text, { details: { status } })
 }
 
 /** After these errors, the request cannot have reached a server. */

@@ -13,6 +13,7 @@ import {
   formatInstant,
   lineWidth,
   paragraphs,
+  quoteArgument,
 } from '@settee/boot/internal/cli'
 import { print, printRed, renderFields, renderTable, section } from '@settee/boot/internal/cli'
 import type { ModuleCli } from '@settee/boot/internal/cli'
@@ -127,8 +128,10 @@ function printTimeline(key: string, entries: readonly TimelineEntry[]): void {
     const message =
       `Nothing was found for ${JSON.stringify(key)}. You can search for an xid, a business key such ` +
       'as order-42, or the name of a transaction, service, application or topic. ' +
-      'A message is found by its keys or its id, not by its body.'
+      'A message is found by its keys or its id, not by its body. To search by an attribute:'
     print(wrapText(message, lineWidth).join('\n'))
+    const filter = quoteArgument(key.includes('=') ? key : `NAME=${key}`)
+    for (const noun of ['workflow', 'saga']) print(`  settee ${noun} list --attributes ${filter}`)
   }
   for (const entry of entries) {
     const { at, subject, why, count, lastAt, needsOperator } = entry
