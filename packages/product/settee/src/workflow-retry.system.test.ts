@@ -150,6 +150,54 @@ it('a bulk retry reaches each workflow once, and omits refusals, children and ea
   assert.deepEqual(bank.did, ['bank', 'bank'])
 })
 
+it('a list marks a failed run after its retry, and no bulk retry runs it again', async () => {
+  const { bank, stepsOf } = createBank()
+  const pay = defineWorkflow('pay', (flow) => stepsOf(flow)('bank'))
+  await using test = await openWorkflows(orchestrate(pay))
+  await test.workflow('start pay a')
+  assert.doesNotMatch(await test.workflow('list'), /earlier run/)
+  bank.isDown = false
+  await test.workflow('retry pay a')
+  assert.match(await test.workflow('list --only failed'), /failed \(earlier run\)/)
+  assert.match(await test.workflow('list'), /succeeded {2}.*\n.*failed \(earlier run\)/)
+  for (const [flags, outcome] of [
+    ['--only failed', 'omitted.superseded'],
+    ['--only failed --step bank', 'refused'],
+  ]) {
+    const { items }: BulkResult = await test.ask(`workflow bulk retry pay ${flags}`)
+    assert.equal(items[0]!.outcome, outcome)
+  }
+  assert.deepEqual(bank.did, ['bank'])
+})
+
+it('a failing step can be retried before it is stuck, and a sleep is not shortened', async () => {
+  const { bank, stepsOf } = createBank()
+  const backoff = { minMs: 30_000, maxMs: 30_000 }
+  const pay = defineWorkflow('pay', async (flow) => {
+    if (flow.id === 'asleep') await flow.sleep(86_400_000)
+    await stepsOf(flow)('bank', { maxAttempts: undefined, retryForMs: Infinity, backoff })
+  })
+  await using test = await openWorkflows(orchestrate(pay))
+  for (const id of ['a', 'asleep']) await test.workflow(`start pay ${id}`)
+  assert.match(await test.workflow('show pay a'), /bank is down[^]*workflow retry pay a\n/)
+  assert.doesNotMatch(await test.workflow('show pay asleep'), /retry pay asleep\n/)
+  bank.isDown = false
+  const { items }: BulkResult = await test.ask('workflow bulk retry pay --only waiting')
+  assert.equal(items.find(({ id }) => id === 'asleep')!.outcome, 'refused')
+  assert.deepEqual(bank.did, ['bank'])
+})
+
+it('a bug suggests a cancellation only before the pivot', async () => {
+  const pay = defineWorkflow('pay', async (flow) => {
+    if (flow.id === 'after') await flow.step('wire', () => {}, { kind: 'pivot' })
+    throw new TypeError('no plan')
+  })
+  await using test = await openWorkflows(orchestrate(pay))
+  for (const id of ['before', 'after']) await test.workflow(`start pay ${id}`)
+  assert.match((await test.show('pay before')).why, /or cancel it$/)
+  assert.match((await test.show('pay after')).why, /has passed a pivot$/)
+})
+
 it('a bug is shown with its place, and a retry runs the code again', async () => {
   let plan: { country: string } | undefined = undefined
   const tax = defineWorkflow('tax', async () => plan!.country)

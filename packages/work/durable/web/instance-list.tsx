@@ -20,6 +20,7 @@ import { listPageOf, titleOf, useVersions, type KindView } from './kind.ts'
 
 type Item = Named<Record<'id' | 'version' | 'status' | 'why', string>> & {
   readonly startedAt: number
+  readonly hasLaterRun?: boolean | undefined
   readonly waits: readonly WaitView[]
 }
 
@@ -172,8 +173,9 @@ function useColumns<Row extends Item>({ kind, pageOf, renderMark }: ListProps<Ro
       title: t('where'),
       place: 'wide',
       isObvious: true,
-      render: ({ waits, why }) => (
+      render: ({ waits, why, hasLaterRun }) => (
         <div className="durable-text">
+          {hasLaterRun ? <div>{t('hasLaterRun')}</div> : null}
           <Waits waits={waits.slice(0, 2)} />
           <UserText text={t.text(why)} lines={3} />
         </div>

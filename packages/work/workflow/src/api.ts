@@ -52,6 +52,8 @@ const WorkflowView = v.object({
   endedAt: instant,
   /** Present if the workflow was read from the archive. */
   isArchived: v.optional(boolean),
+  /** In a list: the run has not succeeded, and its id is known to have a later one, such as a retry. */
+  hasLaterRun: v.optional(boolean),
   ...searchViewFields,
   stepCount: number,
   /** The oldest ten open operations. `event` can also be the id of a child, or the name of a limit. */
@@ -156,6 +158,8 @@ const WorkflowDetail = v.object({
   deadlineAt: v.optional(number),
   /** False if the id has a later run. Actions apply only to the latest one. */
   isLatest: boolean,
+  /** Present if a retry without a step gives the failing steps their next attempt. */
+  canRepeat: v.optional(boolean),
   /** False if the history, or its large values, are no longer stored. */
   isComplete: boolean,
   /** Present if an operator has erased the input, the result and the history. */
@@ -373,7 +377,10 @@ export const workflowApi = defineContract('settee.Workflow', {
     request: v.strictObject({
       ...ofWorkflow,
       step: v.optional(
-        text('A pivot with an unknown outcome, which you know had no effect, or a child that has passed one.', 2000),
+        text(
+          'A pivot with an unknown outcome, which you know had no effect, or a child that has passed one.',
+          2000,
+        ),
       ),
     }),
     response: ActionResult,

@@ -45,6 +45,9 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.bug': {
     text: "the workflow's code has a bug: {error}; deploy a fix to resume the workflow, or cancel it",
   },
+  'workflow.bugAfterPivot': {
+    text: "the workflow's code has a bug: {error}; deploy a fix to resume the workflow, which has passed a pivot",
+  },
   'workflow.failedAfterPivot': {
     text: 'the workflow has failed, but step "{key}" may have taken effect and cannot be undone; retry from a step, or deploy code that handles the error: {error}',
   },

@@ -59,7 +59,7 @@ export async function showWorkflow(
     isPaused: firing.job.isPaused,
     pivot: readSummary(summary)?.pivot ?? '',
     offers: offersOf(firing, recording.history),
-    retry: isLatest && problem === undefined ? retryViewOf(firing, recording.history) : undefined,
+    ...(isLatest && problem === undefined && retryViewOf(firing, recording.history)),
     failure: failureViewOf(firing, recording.history),
     log: logViewOf(monitor, firing),
     eventTypes: eventTypesOf(recording.history),
@@ -74,13 +74,17 @@ function runViewOf({ run, deadlineAt }: History): Pick<WorkflowDetail, 'runNumbe
   return { runNumber: run?.requestHash === undefined ? undefined : run.number, deadlineAt }
 }
 
-function retryViewOf(firing: Firing, history: History): WorkflowDetail['retry'] {
-  if (firing.phase === 'dead') return undefined
+function retryViewOf(
+  firing: Firing,
+  history: History,
+): Pick<WorkflowDetail, 'retry' | 'canRepeat'> {
+  if (firing.phase === 'dead') return {}
   const plan = planRetry(firing, history)
-  if (plan.kind === 'wake') return { from: '', hasRefused: false }
-  return plan.kind === 'continue'
-    ? { from: plan.key, hasRefused: hasRefused(history), ...(plan.risk && { risk: plan.risk }) }
-    : undefined
+  if (plan.kind === 'wake') return { retry: { from: '', hasRefused: false } }
+  if (plan.kind === 'repeat') return { canRepeat: true }
+  if (plan.kind === 'refuse') return {}
+  const { key: from, risk } = plan
+  return { retry: { from, hasRefused: hasRefused(history), ...(risk && { risk }) } }
 }
 
 function eventTypesOf({ open }: History): WorkflowDetail['eventTypes'] {

@@ -16,6 +16,7 @@ import { endings, type workflowApi } from '../api.ts'
 import { badOption } from '../errors.ts'
 import { serveOperatorQuery } from '../queries/serve.ts'
 import { showWorkflow } from './detail.ts'
+import { createRowDescriber } from './earlier-runs.ts'
 import { readHistoryPage } from './history-pages.ts'
 import { workflowKind } from './kind.ts'
 import { recordingsOf, type Recordings } from './recording.ts'
@@ -35,7 +36,8 @@ const listService = defineService(
   (instances, { awaits, ...filter }: SharedListRequest & Pick<ListRequest, 'awaits'>) => {
     const accepts = awaits ? (row: Row) => awaitsEvent(row, awaits) : undefined
     const acceptsEnded = ({ memory }: Firing) => memory!.isContinued !== true || Boolean(filter.id)
-    return listOwnForOperator(instances, { ...filter, accepts, acceptsEnded }, viewOf)
+    const describe = createRowDescriber(instances.monitor)
+    return listOwnForOperator(instances, { ...filter, accepts, acceptsEnded }, describe)
   },
 )
 

@@ -27,14 +27,16 @@ export function renderWorkflows(items: readonly WorkflowView[]): string {
     columns: {
       workflow: ({ workflow, version }) => `${workflow}@${version}`,
       id: (one) => one.id,
-      state: (one) => formatLabel(labels, 'status', one.status),
+      state: ({ status, hasLaterRun }) =>
+        formatLabel(labels, 'status', status) + (hasLaterRun ? ' (earlier run)' : ''),
       started: ({ startedAt }) => (startedAt === 0 ? '' : formatInstant(startedAt)),
       step: ({ waits }) => waits.map(({ step }) => describeStep(step)).join(', '),
     },
     uncut: ['workflow', 'id', 'state'],
     optional: ['started'],
     empty: 'No workflows.',
-    footnote: ({ id, why }) => (id && why ? `${id}: ${why}` : why),
+    footnote: ({ id, why, hasLaterRun }) =>
+      id && why ? `${id}${hasLaterRun ? ' (earlier run)' : ''}: ${why}` : why,
   })
 }
 
@@ -139,9 +141,9 @@ function describeValue(value: ValueView | undefined): string {
 function listCommands(detail: WorkflowDetail): string[] {
   const target = `${detail.workflow} ${quoteArgument(detail.id)}`
   const canRewind = detail.isLatest && detail.steps.some(({ retryRefusal }) => retryRefusal === '')
-  const { retry } = detail
+  const { retry, canRepeat } = detail
   const commands = [
-    ...(retry ? [`retry ${target}`] : []),
+    ...(retry || canRepeat ? [`retry ${target}`] : []),
     ...detail.awaitedEvents.map((event) => `signal ${target} ${event} [--value JSON]`),
     ...(canRewind ? [`retry ${target} --step STEP`] : []),
     ...(detail.isReported

@@ -20,9 +20,8 @@ export function judgeEnding(ending: FunctionEnding, history: History): EntryData
         ? closeWithError(ending.error, ending.key)
         : pastPivot(ending.error, ending.key, history)
     case 'bug': {
-      const message = messageCatalog.format('workflow.bug', {
-        error: describeThrown(ending.error),
-      })
+      const code = history.pivots.size === 0 ? 'workflow.bug' : 'workflow.bugAfterPivot'
+      const message = messageCatalog.format(code, { error: describeThrown(ending.error) })
       return {
         key: '',
         kind: 'bug',

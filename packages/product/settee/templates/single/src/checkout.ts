@@ -41,7 +41,7 @@ export const checkout = defineWorkflow(
       send: producer(ctx).send,
       clock: ctx.clock,
     })),
-    // Steps outlast an outage. After a minute, an incident reports it.
+    // Steps outlast an outage. After one or two minutes, an incident reports it.
     stepDefaults: { retryForMs: Infinity },
   },
 )

@@ -191,6 +191,12 @@ export class Eviction {
     return this.#peek(() => state.durables.get(name) ?? findDurableStub(state, job, key), key)
   }
 
+  /** Returns the id of the firing that {@link peek} would find, and reads no row. */
+  peekId(job: string, key: string): number | undefined {
+    const { state } = this.#host
+    return (state.durables.get(callName(job, key)) ?? findDurableStub(state, job, key))?.id
+  }
+
   /** Like {@link peek}, for any firing of a job. */
   peekById(job: Job, id: number): Promise<Firing | undefined> {
     const { state } = this.#host
