@@ -1,0 +1,70 @@
+// covers: settee workflow
+/** The manual's steps to reconcile a restored database before any worker runs. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { sharePostgres } from '@settee/databases/shared'
+import { systemClock, type Clock } from '@settee/kit'
+import { createControlPlane } from '@settee/server'
+import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
+import { createTemporaryFolder } from '@settee/test-support/folder'
+import { onCleanUp } from '@settee/test-support/owner'
+import { until } from '@settee/test-support/until'
+import { createApp, defineWorkflow, orchestrate, workflowEvent, workflows } from '../src/index.ts'
+import { callCommand } from './support/call-command.ts'
+
+const stopped = workflowEvent('stopped')
+const day = 86_400_000
+
+test('without workers, cancel and terminate prevent an overdue charge, but an event does not', async (t) => {
+  const database = await sharePostgres()
+  onCleanUp(t, () => database.stop())
+  const charged: string[] = []
+  const renewal = defineWorkflow('renewal', async (flow, timeoutMs: number) => {
+    if (await flow.waitFor(stopped, { timeoutMs })) return
+    await flow.step('charge', () => void charged.push(flow.id), { kind: 'pivot' })
+  })
+  async function startShop(clock: Clock) {
+    const app = createApp({
+      name: 'shop',
+      embedded: database.url,
+      embeddedSettings: { schema: 'settee_system', 'mq.store': 'database', 'http.port': 0 },
+    })
+    const argv = ['--log.level=error', `--embedded.data=${createTemporaryFolder(t)}`]
+    const running = await app.use(orchestrate(renewal)).start({ argv, clock })
+    onCleanUp(t, () => running.stop())
+    return running
+  }
+  const ids = ['cancel', 'signal', 'terminate'].flatMap((one) => [`due-${one}`, `later-${one}`])
+
+  // What this instance leaves in the database is the content of a backup that is two days old.
+  const first = await startShop(createPastClock(2 * day))
+  for (const id of ids)
+    await workflows(first.context).start(renewal, id.startsWith('due') ? day : 30 * day, { id })
+  await until(async () => {
+    const { answer } = await callCommand(
+      listenerAddressOf(first, 'console'),
+      'workflow list --only waiting',
+    )
+    return (answer as { count: number }).count === ids.length
+  })
+  await first.stop()
+
+  const journal = `${database.url}?settee_schema=settee_system`
+  const server = await startControlPlane(t, createControlPlane(), {
+    settings: { data: createTemporaryFolder(t), journal, 'mq.store': 'database' },
+  })
+  for (const when of ['due', 'later']) {
+    await callCommand(server.url, `workflow cancel renewal ${when}-cancel`)
+    await callCommand(server.url, `workflow signal renewal ${when}-signal stopped`)
+    await callCommand(server.url, `workflow terminate renewal ${when}-terminate --without-clean-up`)
+  }
+  await server.stop()
+
+  const { result } = workflows((await startShop(systemClock)).context)
+  await Promise.allSettled(ids.map((id) => result(renewal, id)))
+  assert.deepEqual(charged, ['due-signal'])
+})
+
+function createPastClock(ageMs: number): Clock {
+  return { ...systemClock, now: () => systemClock.now() - ageMs }
+}
