@@ -12,7 +12,8 @@ const unlisted = ['dbproxy explain', 'dbproxy audit', 'dbproxy move']
 
 export async function readCommands(root: string): Promise<Names> {
   const [general = ''] = await readHelp(root, ['help'])
-  const listed = general.match(/(?<=^ {2})[a-z][a-z-]*( [a-z][a-z-]*(?= [A-Z[ -]| \w+\||$))?/gm) ?? []
+  const listed =
+    general.match(/(?<=^ {2})[a-z][a-z-]*( [a-z][a-z-]*(?= [A-Z[ -]| \w+\||$))?/gm) ?? []
   const candidates = [...new Set([...listed, ...unlisted])]
   const texts = await readHelp(root, candidates)
   const [commands, flags]: [string[], string[]] = [[], []]
