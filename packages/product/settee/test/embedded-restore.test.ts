@@ -18,6 +18,7 @@ const day = 86_400_000
 test('without workers, cancel and terminate prevent an overdue charge, but an event does not', async (t) => {
   const database = await sharePostgres()
   onCleanUp(t, () => database.stop())
+  const warnings = t.mock.method(process, 'emitWarning')
   const charged: string[] = []
   const renewal = defineWorkflow('renewal', async (flow, timeoutMs: number) => {
     if (await flow.waitFor(stopped, { timeoutMs })) return
@@ -63,6 +64,7 @@ test('without workers, cancel and terminate prevent an overdue charge, but an ev
   const { result } = workflows((await startShop(systemClock)).context)
   await Promise.allSettled(ids.map((id) => result(renewal, id)))
   assert.deepEqual(charged, ['due-signal'])
+  assert.doesNotMatch(warnings.mock.calls.map((call) => call.arguments[0]).join(), /MaxListeners/)
 })
 
 function createPastClock(ageMs: number): Clock {

@@ -32,8 +32,6 @@ export async function openFrontPort(
   const clients = new Set<Socket>()
   const clientsBySender = new Map<string, Socket>()
   const server = createServer({ noDelay: true }, (client) => {
-    // The two pipelines alone reach Node's default limit of listeners.
-    client.setMaxListeners(20)
     clients.add(client.on('error', () => {}).once('close', () => clients.delete(client)))
     if (cluster?.epoch !== 0) return void connectToThread(client)
     cluster.tunnel('observe', originOf(client)).then(
@@ -52,6 +50,8 @@ export async function openFrontPort(
   }
   function pipeBothWays(client: Socket, store: Socket): void {
     if (client.destroyed) return void store.destroy()
+    // The two pipelines alone reach Node's default limit of listeners.
+    for (const socket of [client, store]) socket.setMaxListeners(20)
     store.on('data', (responseBytes: Buffer) => {
       for (const _ of responseBytes.toString('latin1').matchAll(/HTTP\/1\.1 401 /g)) {
         admission.countFailure('observe', originOf(client).remoteAddress)
