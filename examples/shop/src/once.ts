@@ -18,7 +18,7 @@ import { Sale } from './sale.ts'
 import { checkNone, type CheckResults } from './checks.ts'
 import { waitForPendingWork } from './pending-work.ts'
 import { auditPoints } from './points-audit.ts'
-import { report } from './report.ts'
+import { report, type Findings } from './report.ts'
 import type { Shop, Victim } from './shop.ts'
 import { checkTakeover, settleAll } from './takeover.ts'
 import type { ProgressLine } from './terminal.ts'
@@ -53,8 +53,42 @@ export async function runOnce(
   progress.update('[2/4] rolling out a bad rate limit, which Settee must roll back')
   const rollout = await sale.rollOutBadRule()
   const settings = { ...changed, rollout, appliedCount: await sale.countApplied() }
+  const results = await waitForResults(workload, faultResult, progress)
+  const { audit, traces } = results
+  progress.update('[4/4] auditing the databases')
+  const optional = await checkOptionalParts(workload, audit, traces, faults, failover)
+  progress.end()
+  const findings = {
+    ...results,
+    workload,
+    faultResult: {
+      checks: [...faultResult.checks, ...(faults?.checks ?? []), ...optional.checks],
+      counts: {
+        ...(faults && { nodes, ...faults.counts, longestGapMs: faults.gaps.longestMs }),
+        ...faultResult.counts,
+        ...optional.counts,
+      },
+    },
+    omissions: faults?.omissions ?? [],
+    returns: await workload.returns.audit(),
+    settings,
+    startedMs,
+    isCalm: options.isCalm,
+  }
+  return report(findings, progress)
+}
+
+/** Waits for each kind of work that the purchases have caused, and reads its result. */
+async function waitForResults(
+  workload: Workload,
+  faultResult: FaultResult,
+  progress: ProgressLine,
+): Promise<
+  Pick<Findings, 'pending' | 'audit' | 'settlement' | 'external' | 'invoices' | 'traces'>
+> {
+  const { shop, signal } = workload
   const showWaiting = (what: string): void => {
-    options.signal.throwIfAborted()
+    signal.throwIfAborted()
     progress.update(`[3/4] waiting: ${what}`)
   }
   showWaiting('the last returns and invoices are in progress')
@@ -68,7 +102,7 @@ export async function runOnce(
       ),
   )
   showWaiting('the last orders are being settled')
-  await settleAll(shop, options.signal)
+  await settleAll(shop, signal)
   const settlement = {
     ...(await auditSettlement(shop.databases)),
     takeover: faultResult.midRun ? await checkTakeover(shop, faultResult.midRun) : [],
@@ -77,38 +111,11 @@ export async function runOnce(
     showWaiting(`${undoRowCount} undo rows are being deleted`),
   )
   showWaiting('the last deliveries are in progress')
-  const external = await checkExternal(shop, options.signal)
+  const external = await checkExternal(shop, signal)
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
-  progress.update('[4/4] auditing the databases')
-  const optional = await checkOptionalParts(workload, audit, traces, faults, failover)
-  progress.end()
-  return report(
-    {
-      workload,
-      faultResult: {
-        checks: [...faultResult.checks, ...(faults?.checks ?? []), ...optional.checks],
-        counts: {
-          ...(faults && { nodes, ...faults.counts, longestGapMs: faults.gaps.longestMs }),
-          ...faultResult.counts,
-          ...optional.counts,
-        },
-      },
-      omissions: faults?.omissions ?? [],
-      pending,
-      audit,
-      settlement,
-      external,
-      returns: await workload.returns.audit(),
-      invoices,
-      traces,
-      settings,
-      startedMs,
-      isCalm: options.isCalm,
-    },
-    progress,
-  )
+  return { pending, audit, settlement, external, invoices, traces }
 }
 
 /** Returns neither for one node that keeps its journal in files. */

@@ -10,7 +10,7 @@ import type { ProgressLine } from './terminal.ts'
 import type { TraceAudit } from './trace-audit.ts'
 import { wrongPrice, type Workload } from './workload.ts'
 
-interface Findings {
+export interface Findings {
   readonly workload: Workload
   readonly faultResult: CheckResults
   readonly omissions: readonly string[]
@@ -70,14 +70,7 @@ export function report(findings: Findings, progress: ProgressLine): boolean {
     rollout,
     ...findings.faultResult.checks,
   ]
-  const failedCount = checks.filter(([, , holds]) => !holds).length
-  if (failedCount > 0) progress.printDeferred()
-  printTable(checks, findings)
-  print(
-    failedCount === 0
-      ? '  The audit passed: nothing was lost, half done or done twice.\n'
-      : `  The audit FAILED in ${failedCount} of ${checks.length} checks.\n`,
-  )
+  const hasPassed = printVerdict(checks, findings, progress)
   print(
     JSON.stringify({
       purchases,
@@ -102,6 +95,22 @@ export function report(findings: Findings, progress: ProgressLine): boolean {
       ...findings.faultResult.counts,
       seconds: Number(((performance.now() - startedMs) / 1000).toFixed(1)),
     }),
+  )
+  return hasPassed
+}
+
+function printVerdict(
+  checks: readonly Check[],
+  findings: Findings,
+  progress: ProgressLine,
+): boolean {
+  const failedCount = checks.filter(([, , holds]) => !holds).length
+  if (failedCount > 0) progress.printDeferred()
+  printTable(checks, findings)
+  print(
+    failedCount === 0
+      ? '  The audit passed: nothing was lost, half done or done twice.\n'
+      : `  The audit FAILED in ${failedCount} of ${checks.length} checks.\n`,
   )
   return failedCount === 0
 }

@@ -1,10 +1,10 @@
 /** Reads the entry points, exports and error codes of a checkout from its sources. */
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { withoutInternalMembers } from '../../../scripts/api/internal-members.ts'
 import { findEntryPoints, isInternal } from '../entry-points.ts'
 import { listPackageFolders } from '../packages.ts'
 import { Declarations, type Declaration } from './declarations.ts'
-import { withoutInternalMembers } from './internal-members.ts'
 import { membersOf } from './members.ts'
 import type { Names } from './names.ts'
 

@@ -11,7 +11,7 @@ import type {
 import { isPropertySignatureDeclaration } from 'typescript/unstable/ast/is'
 import { API, type Checker } from 'typescript/unstable/sync'
 import type { Declaration } from '../../../../releases/src/names/declarations.ts'
-import { withoutInternalMembers } from '../../../../releases/src/names/internal-members.ts'
+import { withoutInternalMembers } from '../../../../scripts/api/internal-members.ts'
 import type { Repository } from '../../../../scripts/tidy/repository.ts'
 import { rootDirectory } from '../pages.ts'
 

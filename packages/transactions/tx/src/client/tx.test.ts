@@ -108,19 +108,6 @@ describe('run', () => {
     assert.match(coordinator.ofType(GlobalRollback)[0]!.extraData, /cannot be read/)
   })
 
-  test('rolls back when work begins only some ticks after the function has returned', async () => {
-    const { tx } = await setUp()
-    async function callOrm(): Promise<void> {
-      for (let i = 0; i < 50; i++) await Promise.resolve()
-      await new Promise((resolve) => process.nextTick(resolve))
-      await trackWork('BEGIN', Promise.resolve())
-      await new Promise((resolve) => process.nextTick(resolve))
-      await trackWork('UPDATE account', new Promise(() => {}))
-    }
-    const run = tx.run({ name: 'booking' }, () => void callOrm())
-    await assert.rejects(run, { code: 'SETTEE_TX_NOT_AWAITED', message: /UPDATE account/ })
-  })
-
   test('rolls back when something that the work has begun still runs, and names it', async () => {
     const { coordinator, tx, sent } = await setUp()
     const never = new Promise<void>(() => {})
@@ -488,4 +475,17 @@ describe('rollbackOf', () => {
     const late = await tx.run({ name: 'slow' }, () => {}).catch((error: unknown) => error)
     assert.equal(rollbackOf(late)?.status, 'unfinished')
   })
+})
+
+test('run rolls back when work begins only some ticks after the function has returned', async () => {
+  const { tx } = await setUp()
+  async function callOrm(): Promise<void> {
+    for (let i = 0; i < 50; i++) await Promise.resolve()
+    await new Promise((resolve) => process.nextTick(resolve))
+    await trackWork('BEGIN', Promise.resolve())
+    await new Promise((resolve) => process.nextTick(resolve))
+    await trackWork('UPDATE account', new Promise(() => {}))
+  }
+  const run = tx.run({ name: 'booking' }, () => void callOrm())
+  await assert.rejects(run, { code: 'SETTEE_TX_NOT_AWAITED', message: /UPDATE account/ })
 })

@@ -35,7 +35,6 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
     )
   }
   const begin = sql.begin.bind(sql)
-  const reserve = sql.reserve.bind(sql)
   /**
    * Queries that AT mode is handling. postgres.js does not know about them, so its `end` would not
    * wait for them.
@@ -92,6 +91,15 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
       work(wrapOutsideScope(scope, runOf) as never),
     )
   })
+  interceptReserve(environment, sql)
+  // The connections of these methods outlive the transaction in which they are opened.
+  for (const name of ['listen', 'notify', 'subscribe'] as const) {
+    override(sql, name, new Proxy(sql[name], { apply: callOutside }))
+  }
+}
+
+function interceptReserve(environment: SqlMode, sql: JsRoot): void {
+  const reserve = sql.reserve.bind(sql)
   override(sql, 'reserve', async () => {
     if (branchXid() !== undefined) {
       const lease = await trackStatement('reserve', leaseConnection(sql))
@@ -102,10 +110,6 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
     reserved.release = () => releaseUnlessFenced(release)
     return wrapOutsideScope(reserved, createOutsideRunFactory(environment, sql))
   })
-  // The connections of these methods outlive the transaction in which they are opened.
-  for (const name of ['listen', 'notify', 'subscribe'] as const) {
-    override(sql, name, new Proxy(sql[name], { apply: callOutside }))
-  }
 }
 
 /** Waits for the running queries, for at most `timeoutSeconds`. */
