@@ -60,7 +60,7 @@ export const longChecks: readonly FixtureCheck[] = [
   ],
   [
     files.lostFolder,
-    'a journal that expects no messages opens without its folder',
+    'journals open without their folder, and after an unfinished move or takeover',
     checkLostFolder,
   ],
 ]

@@ -10,6 +10,13 @@ import { tablesSql } from './transactions/tables.ts'
 const capturedTablesSql = `CREATE TABLE loan (id TEXT PRIMARY KEY, cents INT);
 CREATE TABLE loan_audit (id TEXT, cents INT);`
 
+const ownTablesSql = ['posting_rest', 'wallet']
+  .map(
+    (name) =>
+      `CREATE TABLE ${name} (LIKE invoice INCLUDING ALL); INSERT INTO ${name} TABLE invoice;`,
+  )
+  .join('')
+
 const triggersSql = `
 CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql
   AS $$ BEGIN NEW.changed_at = now(); RETURN NEW; END $$;
@@ -17,6 +24,23 @@ CREATE TRIGGER stamp BEFORE UPDATE ON card FOR EACH ROW EXECUTE FUNCTION stamp()
 CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql
   AS $$ BEGIN INSERT INTO loan_audit VALUES (OLD.id, OLD.cents); RETURN NULL; END $$;
 CREATE TRIGGER audit AFTER UPDATE ON loan FOR EACH ROW EXECUTE FUNCTION audit();
+`
+
+/** A dump has the partition as an ordinary table. */
+const partitionSql = `CREATE TABLE posting (LIKE posting_rest INCLUDING ALL) PARTITION BY LIST (id);
+ALTER TABLE posting ATTACH PARTITION posting_rest DEFAULT;
+`
+
+/** The login `clerk` can undo a change of a wallet only with the stored role and setting. */
+const rolesSql = `CREATE ROLE tenant;
+CREATE ROLE clerk LOGIN PASSWORD 'clerk' NOINHERIT IN ROLE tenant;
+GRANT SET ON PARAMETER session_replication_role TO clerk;
+GRANT ALL ON ALL TABLES IN SCHEMA public TO clerk;
+GRANT ALL ON ALL SEQUENCES IN SCHEMA public TO clerk;
+REVOKE ALL ON wallet FROM clerk;
+GRANT ALL ON wallet TO tenant;
+ALTER TABLE wallet ENABLE ROW LEVEL SECURITY;
+CREATE POLICY own ON wallet USING (id = current_setting('bank.tenant'));
 `
 
 export function openPostgres(url: string): Database {
@@ -28,8 +52,9 @@ export function openPostgres(url: string): Database {
     query,
     async createBank() {
       await query(capturedTablesSql + postgresUndoLogDdl())
-      const laterSql = triggersSql + (await runSettee(['tx', 'capture', url]))
-      await query(tablesSql + laterSql)
+      const laterSql =
+        triggersSql + partitionSql + rolesSql + (await runSettee(['tx', 'capture', url]))
+      await query(tablesSql + ownTablesSql + laterSql)
       return laterSql
     },
     dumpBank: () => withPool(url, dumpDatabase),
@@ -40,7 +65,7 @@ export function openPostgres(url: string): Database {
     },
     async connect(tx, options) {
       // Release 0.3.0 ignores `?host=`, so the pool has a former resource id.
-      const connectionString = `${url.replace('127.0.0.1', 'localhost')}?host=127.0.0.1`
+      const connectionString = `${url.replace('127.0.0.1', 'localhost')}?host=127.0.0.1&user=clerk&password=clerk`
       const pool = at(tx, new pg.Pool({ connectionString }), options)
       const client = await pool.connect()
       return {
@@ -57,7 +82,21 @@ export function openPostgres(url: string): Database {
     },
     listWrites: (round) => [
       `UPDATE loan SET id = '${round}-moved', cents = 1 WHERE id = '${round}'`,
+      `UPDATE posting SET cents = 1 WHERE id = '${round}'`,
+      'BEGIN',
+      'SET LOCAL ROLE tenant',
+      `SET LOCAL bank.tenant = '${round}'`,
+      `UPDATE wallet SET cents = 1 WHERE id = '${round}'`,
+      'COMMIT',
     ],
-    undoTexts: ['continues', 'loan_audit', 'settee=trigger-values-1'],
+    undoTexts: [
+      'continues',
+      'loan_audit',
+      'posting',
+      'session',
+      'role',
+      'bank.tenant',
+      'settee=trigger-values-1',
+    ],
   }
 }

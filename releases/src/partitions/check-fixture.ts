@@ -8,6 +8,7 @@ import { findExecutorAdmin } from '../data/fixture.ts'
 import { withPool } from '../data/postgres.ts'
 import { createApi, eventually, runSettee } from '../processes.ts'
 import { readRecord, snapshotFiles, unpackFixture } from '../releases.ts'
+import { waitUntilFree } from '../stored-ports.ts'
 import { backupName, connect, order, paid, payment, startNode } from './orders.ts'
 import type { PartitionsRecord } from './orders.ts'
 
@@ -32,9 +33,15 @@ async function finishOrders(
 ): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const executor = stack.use(await eventually(() => startExecutor(record.executorPort)))
-  const node = stack.use(await startNode(data, journal))
-  const { start, signal, result } = await connect(stack, node.url)
-  for (const [amount, id] of record.orderIds.entries()) {
+  const { attributes, orderIds, clusterPort = 0 } = record
+  await waitUntilFree(clusterPort)
+  const node = stack.use(await startNode(data, journal, clusterPort))
+  const { start, signal, result, list } = await connect(stack, node.url)
+  if (attributes !== undefined)
+    await eventually(async () =>
+      assert.equal((await list(order, { attributes })).items.length, orderIds.length),
+    )
+  for (const [amount, id] of orderIds.entries()) {
     assert.equal((await start(order, id, { id })).isDuplicate, true)
     await signal(payment, id, paid, amount)
     assert.equal(await result(order, id), amount)

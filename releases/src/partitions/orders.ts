@@ -8,6 +8,10 @@ import { anyPorts, startControlPlane, type ControlPlane } from '../processes.ts'
 
 export interface PartitionsRecord {
   readonly orderIds: readonly string[]
+  /** Those of each order, from 0.4.0 on. */
+  readonly attributes?: Readonly<Record<string, string>>
+  /** From 0.4.0 on. On another port, the former address would count as an old node. */
+  readonly clusterPort?: number
   readonly executorPort: number
   /** The `logId` of each run that the executor has accepted. */
   readonly executorRuns: readonly number[]
@@ -25,13 +29,14 @@ export const order = settee.defineWorkflow('order', (flow, id: string) =>
 export function startNode(
   data: string,
   journal: string,
+  clusterPort: number,
   ...flags: string[]
 ): Promise<ControlPlane> {
   const args = [
     'server',
     `--data=${data}`,
     `--journal=${journal}`,
-    '--cluster.port=0',
+    `--cluster.port=${clusterPort}`,
     '--cluster.lease=10s',
     '--cluster.accept-risks=unflushed,asynchronous',
     '--mq.min-free=64MiB',

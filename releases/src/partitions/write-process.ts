@@ -13,15 +13,18 @@ import { findExecutorAdmin } from '../data/fixture.ts'
 import { dumpDatabase, withPool } from '../data/postgres.ts'
 import { createApi, eventually, runSettee } from '../processes.ts'
 import { runWriter } from '../run-writer.ts'
+import { readJournal } from '../stored-content.ts'
 import { choosePorts } from '../stored-ports.ts'
 import { backupName, connect, order, report, startNode, type PartitionsRecord } from './orders.ts'
 
 const [folder, databaseUrl] = process.argv.slice(2) as [string, string]
 const orderIds = Array.from({ length: 12 }, (_, i) => `o-${i}`)
+const attributes = { shop: 'north' }
 
 await runWriter(folder, async (): Promise<PartitionsRecord> => {
+  const [clusterPort, executorPort] = choosePorts(2) as [number, number]
   const flags = ['--partitions=3', '--job.evict-after=1ms', '--cluster.checkpoint-size=2KiB']
-  await using node = await startNode(join(folder, 'data'), databaseUrl, ...flags)
+  await using node = await startNode(join(folder, 'data'), databaseUrl, clusterPort, ...flags)
   const { start } = await connect(new AsyncDisposableStack(), node.url)
   await eventually(async () => {
     const { items, spread } = await createApi(node.url)<{
@@ -30,16 +33,17 @@ await runWriter(folder, async (): Promise<PartitionsRecord> => {
     }>('GET /partition/partitions')
     assert.deepEqual([items.filter(({ share }) => share > 0).length, spread.length], [3, 2])
   })
-  for (const id of orderIds) await start(order, id, { id })
+  for (const id of orderIds) await start(order, id, { id, attributes })
   await untilCount('SELECT DISTINCT cluster, owner FROM settee_row', 2 * orderIds.length)
   await untilCount("SELECT DISTINCT cluster FROM settee_snapshot WHERE stream = 'job'", 3)
-  const executorPort = choosePorts(1)[0]!
   await using executor = await startExecutor(executorPort)
   await sendRuns(node.url, executor)
   await runSettee(['backup', join(folder, backupName), `--url=${node.url}`, '--by=ada'])
   await node.stop('SIGKILL')
+  // The first byte is the version minus one.
+  assert.equal((await readJournal(databaseUrl)).of('job').snapshot[0], 4)
   writeFileSync(join(folder, 'database.sql'), await withPool(databaseUrl, dumpDatabase))
-  return { orderIds, executorPort, executorRuns: executor.runs }
+  return { orderIds, attributes, clusterPort, executorPort, executorRuns: executor.runs }
 })
 
 async function sendRuns(url: string, executor: Executor): Promise<void> {

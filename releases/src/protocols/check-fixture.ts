@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import type { RunningApp } from '@settee/boot'
 import { startConsumer } from '../../../packages/work/mq/test/support/remoting-consumer.ts'
 import { createApi, eventually } from '../processes.ts'
-import { snapshotFiles, unpackFixture } from '../releases.ts'
+import { readRecord, snapshotFiles, unpackFixture } from '../releases.ts'
 import { commitHalfMessage } from './half-message.ts'
+import { checkReleasedGroup } from './released-group.ts'
 import {
   addressOf,
   connectClient,
@@ -20,6 +21,8 @@ export async function checkProtocols(release: string): Promise<void> {
   const server = stack.adopt(await startServer(folder), (one) => one.stop())
   // A stored lock lasts for 60 s from the start.
   for (const topic of topics) await checkLock(stack, server, topic)
+  if (readRecord<{ hasReleasedGroup?: true }>(folder).hasReleasedGroup)
+    await checkReleasedGroup(stack, server)
   const naming = await registerInstance(stack, server)
   const response = await fetch(`${naming}/catalog/instances?serviceName=pay&clusterName=DEFAULT`)
   assert.partialDeepStrictEqual(await response.json(), {

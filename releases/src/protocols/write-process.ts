@@ -9,6 +9,7 @@ import type { RunningApp } from '@settee/boot'
 import { brokerOf } from '@settee/mq/internal/module'
 import { startConsumer } from '../../../packages/work/mq/test/support/remoting-consumer.ts'
 import { runWriter } from '../run-writer.ts'
+import { releaseGroup } from './released-group.ts'
 import { connectClient, filter, registerInstance, startServer, topics } from './server.ts'
 
 const folder = process.argv[2]!
@@ -16,13 +17,14 @@ const stack = new AsyncDisposableStack()
 
 await runWriter(folder, async () => {
   const server = await startServer(folder)
+  await releaseGroup(stack, server)
   await fillTopic(server, topics[0])
   await brokerOf(server.context).store.saveSnapshot()
   await fillTopic(server, topics[1])
   const update = 'serviceName=pay&ip=127.0.0.1&port=80&enabled=false&weight=2&metadata=added=2'
   const naming = await registerInstance(stack, server)
   assert.equal(await (await fetch(`${naming}/instance?${update}`, { method: 'PUT' })).text(), 'ok')
-  return {}
+  return { hasReleasedGroup: true }
 })
 
 /** The messages `a` to `f` go to the queues 0 and 1 in turn, and only `c` and `e` fit the filter. */

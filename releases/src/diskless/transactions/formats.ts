@@ -45,6 +45,7 @@ export async function assertTransactionFormats(
     assertHasTexts('undo_log', pieces, [
       '#settee-v2:jackson',
       'invoice_line',
+      'coupon',
       ...database.undoTexts,
     ])
   }

@@ -50,6 +50,7 @@ async function changeRows(session: AtSession, database: Database, round: Round):
   for (const id of [...Array<string>(6).fill(round), `${round}-missing`])
     await session.query('UPDATE account SET cents = cents - 10 WHERE id = ?', [id])
   await session.query('DELETE FROM invoice WHERE id = ?', [round])
+  await session.query('UPDATE coupon SET cents = 0 WHERE id = ?', [round])
   for (const sql of database.listWrites(round)) await session.query(sql)
 }
 

@@ -5,6 +5,7 @@ import * as v from 'valibot'
 
 const { defineWorkflow, orchestrate } = settee
 const dayMs = 86_400_000
+const centuryMs = 36_500 * dayMs
 
 export const closed = settee.workflowEvent('closed', { schema: v.object({ by: v.string() }) })
 export const changed = settee.workflowEvent<string>('changed')
@@ -37,7 +38,8 @@ export async function startWorker(url: string, isFaulty: boolean) {
     call(name, id)
   }
   const effects = { isFaulty, call, hang }
-  const flows = { ...defineWaiting(effects), ...defineFailing(effects) }
+  const waiting = defineWaiting(effects)
+  const flows = { ...waiting, ...defineFailing(effects), ...defineCancelled(effects, waiting) }
   const payout = definePayout(effects, (): settee.AppContext => app.context)
   const app: App = await startApp(url, [
     ...Object.values<settee.Workflow>(flows).map((one) => orchestrate(one)),
@@ -160,7 +162,32 @@ function defineFailing({ isFaulty, call, hang }: Effects) {
     }
     return flow.step('charge', charge, { maxAttempts: 1 })
   })
-  return { holder, queued, fragile, mistaken, failing }
+  const careless = defineWorkflow('careless', async (flow) => {
+    void flow.step('notify', () => Promise.reject(new Error('no mail')), { maxAttempts: 1 })
+    await flow.sleep(1000)
+    await flow.step('send', () => {}, { kind: 'pivot' })
+    await flow.waitFor(closed)
+  })
+  return { holder, queued, fragile, mistaken, failing, careless }
+}
+
+/** The writer leaves both in their compensation. */
+function defineCancelled({ hang }: Effects, { offer, wire }: ReturnType<typeof defineWaiting>) {
+  const expired = defineWorkflow('expired', async (flow) => {
+    await flow.step('lend', () => {}, {
+      compensate: (step) => hang('expire', flow.id, step.idempotencyKey),
+    })
+    await flow.waitFor(closed)
+  })
+  const revoked = defineWorkflow('revoked', async (flow) => {
+    await flow.start(offer, undefined, { id: `${flow.id}-timed`, timeoutMs: centuryMs })
+    await flow.step('grant', () => {}, {
+      compensate: (step) => hang('revoke', flow.id, step.idempotencyKey),
+    })
+    await flow.child(wire, undefined)
+    await flow.waitFor(closed)
+  })
+  return { expired, revoked }
 }
 
 class Money {

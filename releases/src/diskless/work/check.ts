@@ -1,5 +1,6 @@
 /** Compares the stored workflows, saga and jobs with what the writer has left, and ends them. */
 import assert from 'node:assert/strict'
+import { inspect } from 'node:util'
 import { jobs, orchestrate, sagas, workflows, type Workflow } from 'settee'
 import { waitForResponses } from '../../data/responses.ts'
 import { eventually, type Api } from '../../processes.ts'
@@ -18,6 +19,8 @@ const expectedCalls = [
   'shred',
   'settle',
   'payout',
+  'expire',
+  'revoke',
 ]
 
 /** @param isRestored a backup does not have the archives in a database. */
@@ -34,6 +37,8 @@ export async function checkWork(
     if (!isRestored) await checkArchived(api, worker, id)
     await finishWaiting(worker, id)
     await finishInterrupted(worker, id)
+    await finishCancelled(api, worker, id)
+    await finishDismissed(api, worker, id)
   }
   for (const name of siblingJobs) {
     for (const id of rounds)
@@ -99,6 +104,30 @@ async function finishInterrupted(worker: Worker, id: Round): Promise<void> {
     assert.equal((await workflows(context).status(fragile, id)).status, 'compensated')
     assert.equal((await sagas(context).status(payout, id)).status, 'succeeded')
   })
+}
+
+async function finishCancelled(api: Api, worker: Worker, id: Round): Promise<void> {
+  const { context, expired, revoked, offer } = worker
+  const flows = workflows(context)
+  for (const one of [expired, revoked])
+    await eventually(async () => assert.equal((await flows.status(one, id)).status, 'cancelled'))
+  await assert.rejects(flows.result(expired, id), (error) =>
+    /SETTEE_WORKFLOW_TIMEOUT/.test(inspect(error)),
+  )
+  const { deadlineAt } = await api<{ deadlineAt: number }>(
+    `GET /workflow/workflows/offer/${id}-timed`,
+  )
+  assert.ok(deadlineAt > Date.UTC(2120))
+  await flows.signal(offer, `${id}-timed`, closed, { by: 'grace' })
+  await expectResult(worker, offer, `${id}-timed`, { by: 'grace' })
+}
+
+async function finishDismissed(api: Api, worker: Worker, id: Round): Promise<void> {
+  const { context, careless } = worker
+  assert.ok(!('deadlineAt' in (await api<object>(`GET /workflow/workflows/careless/${id}`))))
+  await workflows(context).signal(careless, id, closed, { by: 'grace' })
+  await expectResult(worker, careless, id, undefined)
+  assert.doesNotMatch(JSON.stringify(await api('GET /workflow/reports')), /no mail/)
 }
 
 function expectResult({ context }: Worker, workflow: Workflow, id: string, result: unknown) {

@@ -14,13 +14,18 @@ import {
 import { journalSchema, type Database } from '../database.ts'
 
 const entries = ['headerKeys', 'abort', 'undo', 'overdue', 'queue', 'request', 'answer']
-const features = ['conditions', 'interruptions', 'progress', 'scopes']
+const features = ['conditions', 'interruptions', 'progress', 'runs', 'scopes']
 /** What open work stores. */
 const openTexts = [
   ...entries.map((kind) => `"is":"${kind}"`),
   ...features.map((name) => `"is":"feature","name":"${name}"`),
   ...['attributes', 'limit-key', 'header-key'].map((name) => `settee-${name}`),
   'keyForm',
+  'releasesChildren',
+  '"dismissed":',
+  'undecided',
+  'isLifted',
+  'isTimeout',
   'failsIfInterrupted',
   'askedMs',
   '"incident":"mistake"',

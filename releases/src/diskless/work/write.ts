@@ -7,7 +7,7 @@ import type { Round, RoundRecord, RunningNode } from '../fixture.ts'
 import { changed, closed, importing, limitedJob, runningJob, siblingJobs } from './application.ts'
 import { spend, startApp, type Worker } from './application.ts'
 
-/** The workflow `overdue` must reach its pivot within this time. */
+/** The workflows with this limit must reach their last wait within this time. */
 const timeLimitMs = 8000
 
 export async function leaveWork(
@@ -19,13 +19,21 @@ export async function leaveWork(
     leaveWaiting(worker, id),
     leaveRunning(node, worker, id),
     leaveFailed(node, worker, id),
+    leaveCancelled(node, worker, id),
+    leaveDismissed(node, worker, id),
   )
   // The importer of a later round would finish the workflow of an earlier one.
   if (id === 'late') await interruptImport(node, worker)
   return eventually(() => {
     const { print, ...repeated } = worker.keys[id]!
     assert.ok(print !== undefined)
-    assert.deepEqual(Object.keys(repeated).toSorted(), ['hold', 'payout', 'settle'])
+    assert.deepEqual(Object.keys(repeated).toSorted(), [
+      'expire',
+      'hold',
+      'payout',
+      'revoke',
+      'settle',
+    ])
     return repeated
   })
 }
@@ -93,6 +101,28 @@ async function leaveFailed({ api }: RunningNode, worker: Worker, id: Round): Pro
   })
   await flows.start(mistaken, undefined, { id })
   await waitForStatus(worker, mistaken, id, /"running".*"problem"/)
+}
+
+async function leaveCancelled({ api }: RunningNode, worker: Worker, id: Round): Promise<void> {
+  const { context, expired, revoked } = worker
+  await workflows(context).start(expired, undefined, { id, timeoutMs: timeLimitMs })
+  await workflows(context).start(revoked, undefined, { id })
+  await waitForStatus(worker, revoked, id, /"closed"/)
+  await api(`POST /workflow/workflows/revoked/${id}/cancel`, { step: 'child(wire)' })
+}
+
+/**
+ * An unread error becomes an incident only after an hour. So two dismissals of a passed time limit
+ * wait for the worker: the first lifts the limit, and the second dismisses the error.
+ */
+async function leaveDismissed({ api }: RunningNode, worker: Worker, id: Round): Promise<void> {
+  const { context, careless } = worker
+  await workflows(context).start(careless, undefined, { id, timeoutMs: timeLimitMs })
+  await waitForStatus(worker, careless, id, /"running".*"problem"/)
+  await api('POST /job/jobs/workflow:careless@1/pause', {})
+  for (let i = 0; i < 2; i++) await api(`POST /workflow/workflows/careless/${id}/dismiss`, {})
+  await api('POST /job/jobs/workflow:careless@1/resume', {})
+  await waitForStatus(worker, careless, id, /^(?!.*"problem")/)
 }
 
 async function interruptImport({ url }: RunningNode, worker: Worker): Promise<void> {
