@@ -133,7 +133,7 @@ export function createOperatorApi(url: string): Api {
 export async function awaitAll<Promises extends readonly Promise<unknown>[]>(
   ...promises: Promises
 ): Promise<{ -readonly [Index in keyof Promises]: Awaited<Promises[Index]> }> {
-  const results = await Promise.allSettled<unknown>([...promises])
+  const results = await Promise.allSettled<unknown>(promises)
   const errors = results.flatMap((one): unknown[] =>
     one.status === 'rejected' ? [one.reason] : [],
   )

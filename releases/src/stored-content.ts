@@ -4,7 +4,7 @@ import { open } from 'node:fs/promises'
 import { openCopySession, readCut } from '@settee/cluster/internal/backup'
 import { unpack, type JournalCut } from '@settee/journal/internal'
 import { ByteReader } from '@settee/wire/internal'
-import { readJournalCut } from '../../packages/product/server/src/backup/format.ts'
+import { readJournalCut } from '../../packages/product/server/test/support/stored-formats.ts'
 import { runSettee } from './processes.ts'
 
 export type StreamCut = ReturnType<JournalCut['of']>

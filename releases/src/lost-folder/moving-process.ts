@@ -4,7 +4,7 @@
  */
 import { createControlPlane } from '@settee/server'
 import { createApp, producer, topic } from 'settee'
-import { DatabaseFiles } from '../../../packages/work/mq/src/database/database-files.ts'
+import { DatabaseFiles } from '../../../packages/work/mq/test/support/stored-formats.ts'
 import { createOperatorApi } from '../processes.ts'
 import { addressOf } from '../protocols/server.ts'
 import { moveMessages } from './node.ts'

@@ -9,8 +9,10 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
 import { forkNode } from '@settee/test-support/process'
-import { FileMachine } from '../../../packages/work/mq/src/database/file-machine.ts'
-import { InSyncSetMachine } from '../../../packages/work/mq/src/replication/in-sync-set-machine.ts'
+import {
+  FileMachine,
+  InSyncSetMachine,
+} from '../../../packages/work/mq/test/support/stored-formats.ts'
 import { dumpDatabase, withPool } from '../data/postgres.ts'
 import {
   awaitAll,

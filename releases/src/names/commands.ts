@@ -20,7 +20,8 @@ export async function readCommands(root: string): Promise<Names> {
   for (const [index, command] of candidates.entries()) {
     const text = texts[index]!
     if (unlisted.includes(command) && !text.includes(`settee ${command}`)) continue
-    commands.push(command)
+    // A noun alone lists its verbs.
+    commands.push(command, command.split(' ')[0]!)
     // A command without its own help prints the general one, which has the flags of these two.
     if (text === general && !['dev', 'server'].includes(command)) continue
     const found = text.matchAll(/(?:^ {2}|^Usage: .*\[)(--[a-z][\w.-]*)/gm)

@@ -145,7 +145,7 @@ test('a node has the documented listeners and metrics, and stays alive without i
   ).text()
   const reference = read('docs/reference/metrics.md')
   // `settee_default` is the Compose network, and `settee_cluster` a label of the targets.
-  const tables = /^settee_(row|format|schema|archive(_tx)?)$/
+  const tables = /^settee_(lease|batch|snapshot|row|format|schema|archive(_tx)?)$/
   for (const [name] of find(all, /\b(settee_(?!default|cluster\b)\w+)/g)) {
     if (tables.test(name)) continue
     // A node has no such series until a saga ends or a workflow runs, and none of a key-value store. The reference is generated from the code.

@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict'
 import { createRetainingJournal, JournalCut } from '@settee/journal/internal'
 import { ByteReader } from '@settee/wire/internal'
-import { decodeRecord } from '../../../../packages/work/mq/src/core/records.ts'
-import { restoreSnapshot } from '../../../../packages/work/mq/src/core/snapshot.ts'
-import { QueueState } from '../../../../packages/work/mq/src/core/state.ts'
+import {
+  decodeRecord,
+  restoreSnapshot,
+  QueueState,
+} from '../../../../packages/work/mq/test/support/stored-formats.ts'
 import {
   assertHasKinds,
   assertHasTexts,

@@ -1,6 +1,6 @@
 /** Verifies that the fixture has the formats of the coordinator and of AT mode. */
 import assert from 'node:assert/strict'
-import { decodeCommand } from '../../../../packages/transactions/tx/src/core/command-codec.ts'
+import { decodeCommand } from '../../../../packages/transactions/tx/test/support/stored-formats.ts'
 import {
   assertHasKinds,
   assertHasTexts,

@@ -1,6 +1,7 @@
 /** The workflows, the saga and the jobs of the fixture. Stored histories replay this code. */
 import { once } from 'node:events'
 import * as settee from 'settee'
+import type { WorkflowStep } from 'settee/workflow'
 import * as v from 'valibot'
 
 const { defineWorkflow, orchestrate } = settee
@@ -129,7 +130,7 @@ function defineWaiting({ call }: Effects) {
 
 function defineFailing({ isFaulty, call, hang }: Effects) {
   const holder = defineWorkflow('holder', (flow) => {
-    const debit = async (step: settee.WorkflowStep) => {
+    const debit = async (step: WorkflowStep) => {
       const { progress } = step
       step.report(42)
       await hang('hold', flow.id, step.idempotencyKey)

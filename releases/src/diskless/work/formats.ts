@@ -1,10 +1,12 @@
 /** Verifies that the fixture has the formats of the scheduler, of workflows and of sagas. */
 import assert from 'node:assert/strict'
 import { ByteReader } from '@settee/wire/internal'
-import { journalRecord } from '../../../../packages/work/scheduler/src/core/commands.ts'
-import { listUsedSections } from '../../../../packages/work/scheduler/src/core/snapshot-sections.ts'
-import { readSnapshot } from '../../../../packages/work/scheduler/src/core/snapshot.ts'
-import { State } from '../../../../packages/work/scheduler/src/core/state.ts'
+import {
+  journalRecord,
+  listUsedSections,
+  readSnapshot,
+  State,
+} from '../../../../packages/work/scheduler/test/support/stored-formats.ts'
 import {
   assertHasKinds,
   assertHasTexts,
