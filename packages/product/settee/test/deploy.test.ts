@@ -63,10 +63,13 @@ test('every variable, error code, flag and command that is named exists', async 
     .use(schedule('a', {}, () => {}))
   const ofOthers =
     /(\b(docker|helm|kubectl|systemctl|npm|tar|HEALTHCHECK|COPY)|`--set) (\\\n|[^`\n])*/g
-  // The pages also use the flags of these commands, and those of all commands.
-  const commandFlags = read('docs/reference/cli/{alerts,general,mq}.md')
+  // The pages also use the flags of the commands that they name, and those of all commands.
+  const commandFlags = read('docs/reference/cli/*.md')
     .split(/^## /m)
-    .filter((section) => /^`settee (alerts|backup|restore|mq move)[ `]/.test(section))
+    .filter((section) => {
+      const [, words] = /^`(settee [a-z-]+(?: [a-z][a-z-]*)?)/.exec(section) ?? []
+      return words !== undefined && pages.includes(words)
+    })
     .concat(read('docs/reference/cli.md'))
     .join('')
   for (const [key] of find(all.replaceAll(ofOthers, ''), /[\s`]--([a-z][\w.-]*\w)/g)) {
