@@ -49,24 +49,23 @@ export function trackStatement<Result>(text: unknown, result: Promise<Result>): 
   return trackWork(name.trim(), result)
 }
 
-/** Calls a pool's method that lends a connection, and counts the wait as work of the caller. */
+/** Calls a pool's method that lends a connection, and counts the wait as a statement. */
 export function trackAcquisition(
   callback: unknown,
   acquire: (callback: unknown) => unknown,
 ): unknown {
   const [bound] = bindCallbacks([callback]) as [Call]
   if (currentContext().xid === undefined) return acquire(bound)
-  const name = 'the wait for a connection'
   if (typeof callback !== 'function') {
     const result = acquire(callback)
-    return result instanceof Promise ? trackWork(name, result) : result
+    return result instanceof Promise ? trackStatement(undefined, result) : result
   }
   const acquired = Promise.withResolvers<void>()
   const result = acquire((...args: never[]) => {
     acquired.resolve()
     return bound(...args)
   })
-  void trackWork(name, acquired.promise)
+  void trackStatement(undefined, acquired.promise)
   return result
 }
 
