@@ -107,6 +107,7 @@ export interface UndoTable {
   /**
    * Deletes at most `limit` rollback markers older than `saveDays` days, and returns their number.
    * Undo logs are kept regardless of age, because their rollback may be waiting for an operator.
+   * So are the trigger values that such a rollback needs.
    */
   deleteOld(client: Connection, saveDays: number, limit: number): Promise<number>
   /** Rows that hold an undo log and are at least `ageMs` old. */
@@ -170,9 +171,10 @@ export function createUndoTable(name: string): UndoTable {
       const table = await tableOf(client)
       const { rowCount } = await client.query({
         text:
-          `DELETE FROM ${table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM ${table} ` +
+          `DELETE FROM ${table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM ${table} AS marker ` +
           `WHERE log_created <= now() - make_interval(days => $1) AND log_status <> ${statusNormal} ` +
-          'LIMIT $2))',
+          `AND (context <> '${triggerValuesContext}' OR NOT EXISTS (SELECT FROM ${table} ` +
+          `WHERE xid = marker.xid AND log_status = ${statusNormal})) LIMIT $2))`,
         values: [saveDays, limit],
       })
       return rowCount ?? 0

@@ -36,6 +36,27 @@ test('updated_at holds the local time of the rollback, and is not taken for anot
   assert.deepEqual(await db.admin(`SELECT bool_and(${isRecent}) FROM account`), [[true]])
 })
 
+test('the deletion of old markers keeps the trigger values that a stopped rollback needs', async (t) => {
+  const db = await openSchema(t, server, tables + touch, { login: 'writer' })
+  const earlier = await db.dump()
+  const xid = await db.run(pay, `${pay} WHERE id = 1`)
+  const { branchId } = db.coordinator.branchesOf(xid)[0]!
+  await db.admin("SET session_replication_role = 'replica'")
+  await db.admin('UPDATE account SET money = 0 WHERE id = 2')
+  await db.coordinator.rollback(xid)
+  assert.match(db.dirty.pop()!.error.message, /its rows were changed since/)
+
+  await db.admin("UPDATE undo_log SET log_created = now() - interval '8 days'")
+  await db.resource.deleteUndoLogs!(7)
+  await db.admin('UPDATE account SET money = 99 WHERE id = 2')
+  await db.resource.rollbackBranch(xid, branchId)
+  assert.deepEqual(
+    db.dirty.map(({ error }) => error.message),
+    [],
+  )
+  assert.deepEqual(await db.dump(), earlier)
+})
+
 test('another writer of a column that a trigger sets is still noticed', async (t) => {
   const clamp = triggerSql(
     'clamp',
