@@ -4,7 +4,7 @@
  * all other methods call them.
  */
 import { tolerateLostConnection } from '@settee/kit/internal'
-import { keepContext, runOutside, trackStatement } from '../caller-context.ts'
+import { runOutside, trackAcquisition } from '../caller-context.ts'
 import { interceptConnection, type Mysql2Interception } from './mysql2-connection.ts'
 import type {
   ConnectionCallback,
@@ -33,10 +33,6 @@ export function interceptPool(pool: Mysql2Pool, connectAt: ConnectAt): MysqlSour
   const interceptions = new WeakMap<Mysql2Connection, Mysql2Interception>()
 
   function acquire(callback: ConnectionCallback): void {
-    // A waiting caller is resumed in the context of the call that releases a connection.
-    const boundCallback = keepContext(callback)
-    const acquired = Promise.withResolvers<void>()
-    void trackStatement(undefined, acquired.promise)
     const call = (): void =>
       getConnection.call(pool, (error, connection) => {
         if (connection !== undefined) {
@@ -44,8 +40,7 @@ export function interceptPool(pool: Mysql2Pool, connectAt: ConnectAt): MysqlSour
           tolerateLostConnection(connection)
           interceptions.set(connection, interceptConnection(connection, connectAt))
         }
-        boundCallback(error, connection)
-        acquired.resolve()
+        callback(error, connection)
       })
     // `acquire` listeners run in the caller's context. A new connection is set up in an empty
     // context.
@@ -62,7 +57,11 @@ export function interceptPool(pool: Mysql2Pool, connectAt: ConnectAt): MysqlSour
     void interception.rollBackIfOpen().then(() => releaseConnection.call(pool, connection))
   }
 
-  replaceMethods(pool, { getConnection: acquire, releaseConnection: release })
+  replaceMethods(pool, {
+    getConnection: (callback) =>
+      void trackAcquisition(callback, (bound) => acquire(bound as ConnectionCallback)),
+    releaseConnection: release,
+  })
   const source = sourceBeside(pool)
   sources.set(pool, source)
   return source
