@@ -2,6 +2,7 @@
 /** Tests the retry without a step, and what operators and callers learn about a failure. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { monitorSharding } from '@settee/dbproxy'
 import { propagateFetch } from '@settee/http/fetch'
 import { routesOf } from '@settee/http/route'
 import { schedulerOf } from '@settee/scheduler/internal/module'
@@ -280,7 +281,7 @@ it('an empty or numeric id has the status 400 in every call that can start a wor
 
 it('a client says so if it gets an application in place of its context', () => {
   const clients = [workflows, sagas, jobs, producer, transactions, locks]
-  for (const create of [...clients, propagateFetch, routesOf])
+  for (const create of [...clients, propagateFetch, routesOf, monitorSharding])
     assert.throws(() => create(createApp({ name: 'shop' }) as never), {
       code: 'SETTEE_BOOT_BAD_OPTION',
       message: new RegExp(`^${create.name}\\(\\) needs the context`),

@@ -3,6 +3,7 @@
  * that also delivers dynamic settings.
  */
 import type { AppContext } from '@settee/boot/internal'
+import { checkContext } from '@settee/boot/internal/check-context'
 import { runWithContext } from '@settee/kit/internal'
 import type { EngineReport } from '../api.ts'
 import type { ShardingMonitor } from '../engine/options.ts'
@@ -19,6 +20,7 @@ const sharedKey = Symbol('sharding monitor')
  * ```
  */
 export function monitorSharding(ctx: AppContext): ShardingMonitor {
+  checkContext('monitorSharding()', ctx)
   return ctx.share(sharedKey, () => {
     let monitors: EngineMonitor[] = []
     const value: ShardingMonitor = {
