@@ -28,6 +28,7 @@ export function readPages(
   patterns: readonly string[] = [
     '*.md',
     'docs/{.,*,zh/*}/*.md',
+    'docs/reference/!(api)/*.md',
     '{packages,packages/*,examples,tools}/*/README.md',
     '{bench,deploy,interop,releases}/README.md',
   ],
