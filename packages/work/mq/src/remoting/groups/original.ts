@@ -19,12 +19,18 @@ export type Copy = Pick<Envelope, 'id' | 'tag' | 'keys' | 'properties' | 'body'>
 /** How many messages of each queue are compared. A client holds at most 1000 by default. */
 const maxComparedCount = 2048
 
-/** Several messages can have one id, so the first unfinished one with equal content is preferred. */
+/**
+ * Several messages can have one id, so an unfinished one with equal content is preferred: one in the
+ * failed attempt, or else the first.
+ * @param attempt the attempt that has failed, counted from 1; 0 if unknown.
+ */
 export async function findOriginal(
   store: Store,
   subscription: Subscription,
   copy: Copy,
+  attempt: number,
 ): Promise<number | undefined> {
+  let inOtherAttempt: number | undefined
   let withSameBody: number | undefined
   let withSameId: number | undefined
   for await (const { offset, message } of listCandidates(store, subscription, copy)) {
@@ -41,10 +47,14 @@ export async function findOriginal(
           task.phase === 'ready' ||
           (task.phase === 'waiting' && task.dueMs <= store.steadyMs)
     const isEqual = hasSameFields(message, copy)
-    if (isOpen && isEqual) return offset
+    if (isOpen && isEqual) {
+      const current = task?.phase === 'leased' ? task.attempt : (task?.attempt ?? 0) + 1
+      if (attempt === 0 || attempt === current) return offset
+      inOtherAttempt ??= offset
+    }
     if (withSameBody === undefined || (isEqual && task !== undefined)) withSameBody = offset
   }
-  return withSameBody ?? withSameId
+  return inOtherAttempt ?? withSameBody ?? withSameId
 }
 
 /** The consumer may have added properties. */

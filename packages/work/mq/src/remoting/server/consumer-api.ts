@@ -123,13 +123,15 @@ export class ConsumerApi implements RequestApi {
     const id = system.get('ORIGIN_MESSAGE_ID') ?? system.get('UNIQ_KEY') ?? ''
     const keys = system.get('KEYS')?.split(' ').filter(Boolean) ?? []
     const copy = { id, tag: system.get('TAGS') ?? '', keys, properties, body }
-    const offset = await findOriginal(broker.store, subscription, copy)
+    const { reconsumeTimes, maxReconsumeTimes: maxRetries = -1 } = send
+    // The copy counts the coming retry. An orderly consumer retries in place, and sends a copy only
+    // when it gives up.
+    const isOrderly = this.#groups.locks.hasAny(subscription)
+    const attempt = isOrderly ? 0 : reconsumeTimes
+    const offset = await findOriginal(broker.store, subscription, copy, attempt)
     if (offset === undefined)
       throw mqError('SETTEE_MQ_NOT_FOUND', `group "${group}" has not received the message ${id}`)
-    const { reconsumeTimes, maxReconsumeTimes: maxRetries = -1 } = send
-    // The copy counts the coming retry. An orderly consumer sends one only when it gives up.
-    const isDead =
-      (maxRetries >= 0 && reconsumeTimes > maxRetries) || this.#groups.locks.hasAny(subscription)
+    const isDead = (maxRetries >= 0 && reconsumeTimes > maxRetries) || isOrderly
     const delayLevel = isDead ? -1 : Math.max(Math.trunc(Number(system.get('DELAY'))) || 0, 0)
     await this.#groups.sendBack(member, subscription.topic.name, { offset, delayLevel, maxRetries })
     const msgId = formatOffsetId(client.storeHost, subscription.topic.id, offset)
