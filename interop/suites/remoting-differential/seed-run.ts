@@ -200,7 +200,16 @@ export class SeedRun {
     await this.#connect()
     for (const group of this.#groups) await group.contestLocks(true)
     for (const group of this.#groups) await group.resumeResets()
-    if (readsBacklog) await this.#topics.compareAll()
+    if (readsBacklog) await this.#compareTopics()
+  }
+
+  /** Beside a hundred other seeds, this can take longer than a connection may stay silent. */
+  async #compareTopics(): Promise<void> {
+    let hasEnded = false
+    await Promise.all([
+      this.#topics.compareAll().finally(() => (hasEnded = true)),
+      until(() => this.#keepAlive().then(() => hasEnded), { timeoutMs: Infinity }),
+    ])
   }
 
   /** After everything is finished, a new consumer must get the same from both: usually nothing. */
@@ -212,6 +221,6 @@ export class SeedRun {
       await group.stop()
       await group.pull()
     }
-    await this.#topics.compareAll()
+    await this.#compareTopics()
   }
 }
