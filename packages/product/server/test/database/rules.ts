@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
-import { connect, install, readMetric, untilNoIncident, untilOnlyIncident } from './installation.ts'
+import {
+  connect,
+  install,
+  listIncidents,
+  readMetric,
+  untilNoIncident,
+  untilOnlyIncident,
+} from './installation.ts'
 
 export function testConnectionLimit(url: string, limit: number, settings = {}): void {
   test(`16 partitions, checkpoints and backups need at most ${limit} connections`, async (t) => {
@@ -85,11 +92,19 @@ export function testTooFewConnections(url: string): void {
       return (await site.count('settee_archive_workflow')) > archivedCount + 100
     })
     await site.sql(`ALTER USER ${site.name} ${option} 1`)
-    const [{ id }] = (await site.sql(
+    const sessions = (await site.sql(
       `SELECT ${url.startsWith('mysql') ? 'id' : 'pid AS id'} FROM ${site.sessions}`,
-    )) as [{ id: number }]
-    await site.sql(url.startsWith('mysql') ? `KILL ${id}` : `SELECT pg_terminate_backend(${id})`)
-    await site.work(40)
+    )) as { id: number }[]
+    // A node logs in only when its connections do not suffice, so it keeps few and gets more work.
+    for (const { id } of sessions.slice(3))
+      await site.sql(url.startsWith('mysql') ? `KILL ${id}` : `SELECT pg_terminate_backend(${id})`)
+    await until(
+      async () => {
+        await site.work(40)
+        return (await listIncidents(site.node)).length > 0
+      },
+      { intervalMs: 1000 },
+    )
     await untilOnlyIncident(site.node, 'databaseConnections', /no connection left: .*connections/)
     await site.sql(`ALTER USER ${site.name} ${option} 100`)
     await untilNoIncident(site.node)
