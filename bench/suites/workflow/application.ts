@@ -46,10 +46,13 @@ export function step(value: number): Promise<number> {
 export function serveApplication(application: Application): void {
   const { version, variants } = application
   reportReady({ version, systems: variants.map(({ system }) => system) } satisfies Ready, {
-    measure: (index: number, load: Load) =>
-      measureLoad(application, load, async (input) =>
-        assert.equal(await variants[index]!.run(input), input + 3),
-      ),
+    measure(index: number, load: Load) {
+      // DBOS refuses a workflow that is called as a method.
+      const { run } = variants[index]!
+      return measureLoad(application, load, async (input) =>
+        assert.equal(await run(input), input + 3),
+      )
+    },
     async measureRequests(_index: number, load: Load) {
       if (idleCounters[0]!.sum === 0) await createCounters(application)
       return measureLoad(application, load, () => sendRequest(application))
