@@ -2,7 +2,7 @@
  * Finds the original of a copy that a client has sent to its group's retry topic. Orderly Java
  * consumers make dead letters this way, and all others do it when their send-back has failed.
  */
-import { hash53 } from '@settee/kit/internal'
+import { hash53, type Task } from '@settee/kit/internal'
 import type { Entry } from '../../core/entry.ts'
 import { sentIdOf } from '../../core/message-id.ts'
 import { nameOf } from '../../core/state.ts'
@@ -43,18 +43,24 @@ export async function findOriginal(
     const isOpen =
       task === undefined
         ? offset >= subscription.finishedEndOf(queue)
-        : task.phase === 'leased' ||
-          task.phase === 'ready' ||
-          (task.phase === 'waiting' && task.dueMs <= store.steadyMs)
+        : mayBeHeld(task, store.steadyMs)
     const isEqual = hasSameFields(message, copy)
     if (isOpen && isEqual) {
-      const current = task?.phase === 'leased' ? task.attempt : (task?.attempt ?? 0) + 1
-      if (attempt === 0 || attempt === current) return offset
+      if (attempt === 0 || attempt === currentAttemptOf(task)) return offset
       inOtherAttempt ??= offset
     }
     if (withSameBody === undefined || (isEqual && task !== undefined)) withSameBody = offset
   }
   return inOtherAttempt ?? withSameBody ?? withSameId
+}
+
+function mayBeHeld({ phase, dueMs }: Task, nowMs: number): boolean {
+  return phase === 'leased' || phase === 'ready' || (phase === 'waiting' && dueMs <= nowMs)
+}
+
+/** A task counts an attempt when it is leased. */
+function currentAttemptOf(task: Task | undefined): number {
+  return task?.phase === 'leased' ? task.attempt : (task?.attempt ?? 0) + 1
 }
 
 /** The consumer may have added properties. */
