@@ -52,7 +52,10 @@ const maxWorkerFailures = 3
 const maxTerms = 32
 
 export class Checkpoints {
-  /** Why the last checkpoint failed; undefined if it succeeded. */
+  /**
+   * Why the last checkpoint failed, if the attempt before it failed too. A single failure needs no
+   * operator, because any restart or failover of the database can interrupt a checkpoint.
+   */
   failure: string | undefined
   /** The first batch of each recent leader, up to the last batch that was counted. */
   terms: readonly Position[] = []
@@ -70,6 +73,7 @@ export class Checkpoints {
   /** The part of `#grownBytes` that the checkpoint in progress covers. */
   #coveredBytes = 0
   #failureCount = 0
+  #needsRetry = false
   #retryAtMs = -Infinity
   #retriedAtMs = -Infinity
   /** Deletes the rows before the previous checkpoint. Defined until that has succeeded. */
@@ -109,7 +113,8 @@ export class Checkpoints {
       this.#grownBytes -= this.#coveredBytes
       this.#drop = async (engine) => {
         await dropBefore(engine, previous, text)
-        this.#drop = this.failure = undefined
+        this.#drop = undefined
+        this.#onSuccess()
       }
       this.#run(this.#drop)
     }
@@ -126,7 +131,7 @@ export class Checkpoints {
       this.#needsTurn = false
       writeBatch()
     }
-    if (this.failure === undefined || this.#work !== undefined) return
+    if (!this.#needsRetry || this.#work !== undefined) return
     if (nowMs < Math.max(this.#retryAtMs, this.#retriedAtMs + retryMs)) return
     this.#retriedAtMs = nowMs
     if (this.#drop === undefined) writeBatch()
@@ -211,7 +216,7 @@ export class Checkpoints {
       )
       publish(encodeCheckpoint({ number, sum, snapshots, terms }))
       this.#failureCount = 0
-      this.failure = undefined
+      this.#onSuccess()
     })
   }
 
@@ -228,13 +233,19 @@ export class Checkpoints {
       })
   }
 
+  #onSuccess(): void {
+    this.#needsRetry = false
+    this.failure = undefined
+  }
+
   #onFailure(error: unknown): void {
     this.#releaseTurn()
     if (this.#stopController.signal.aborted) return
     const { clock, log } = this.#options
     this.#failureCount++
     this.#retryAtMs = clock.monotonic() + retryMs
-    this.failure = messageOf(error)
-    log.warn(`the journal grows until a checkpoint succeeds: ${this.failure}`)
+    if (this.#needsRetry) this.failure = messageOf(error)
+    this.#needsRetry = true
+    log.warn(`the journal grows until a checkpoint succeeds: ${messageOf(error)}`)
   }
 }

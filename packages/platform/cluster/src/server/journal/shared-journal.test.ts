@@ -123,7 +123,7 @@ it('a checkpoint that fails in the worker is retried every 10 s, the fourth time
 })
 
 for (const call of ['writePart', 'dropBatches']) {
-  it(`a failed ${call} is repeated while the journal is idle`, async () => {
+  it(`a failed ${call} is repeated while the journal is idle, and only then reported`, async () => {
     const tables = new Tables()
     const { clock, failing, journal, stream } = await open(tables, { checkpointBytes: 1000 })
     failing.add(call)
@@ -131,6 +131,7 @@ for (const call of ['writePart', 'dropBatches']) {
       stream.append(new Uint8Array(1000))
       await pass(clock, 500)
     }
+    assert.equal(journal.checkpoints.failure, undefined)
     await pass(clock, 11_000)
     assert.equal(journal.checkpoints.failure, 'no space')
     failing.clear()
