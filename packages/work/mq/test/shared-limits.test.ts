@@ -74,7 +74,13 @@ test('addresses share the limit on Bolt clients', async (t) => {
     const tools = { clock: systemClock, random: systemRandom, log: processLogger }
     const engine = new FrameEngine({ address, client, token: new Secret(''), timeoutMs, ...tools })
     t.after(() => engine.close())
-    await engine.send(messageWith(client))
+    try {
+      await engine.send(messageWith(client))
+    } catch (error) {
+      // A refused client keeps reconnecting, and would take the next free place.
+      await engine.close()
+      throw error
+    }
     return engine
   }
   for (let i = 0; i < 2; i++) clients.add('another address')
