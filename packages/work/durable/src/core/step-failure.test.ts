@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { defineErrors } from '@settee/kit'
-import { refuse } from '../definition/step.ts'
+import { refuse, retryAfter } from '../definition/step.ts'
+import { withAskedPause } from './step-failure.ts'
 import { classifyFailure } from './step-mistakes.ts'
 
 const policy = {
@@ -32,6 +33,13 @@ for (const [name, thrown, earlier, expected] of [
   ],
   ['a retryable error is retried', declared('BUSY', 'no'), [], { ...unknown, retryMs: 11 }],
   ['the pause depends on the attempt', new Error('no'), [unknown], { ...unknown, retryMs: 21 }],
+  [
+    'an uncounted attempt is not used up',
+    new Error('no'),
+    [unknown, { ...unknown, isUncounted: true }],
+    { ...unknown, retryMs: 21 },
+  ],
+  ['a step can choose its pause', retryAfter(0, new Error('no')), [], { ...unknown, retryMs: 0 }],
   ['the last attempt is not retried', new Error('no'), [unknown, unknown], unknown],
 ] as const) {
   it(name, () => {
@@ -40,3 +48,10 @@ for (const [name, thrown, earlier, expected] of [
     assert.match(error!, /no/)
   })
 }
+
+it('an outcome without a retry keeps the pause that the step has asked for', () => {
+  const retried = { ...unknown, retryMs: 5 }
+  assert.deepEqual(withAskedPause(unknown, retryAfter(70), []), { ...unknown, askedMs: 70 })
+  assert.deepEqual(withAskedPause(unknown, new Error('no'), []), unknown)
+  assert.deepEqual(withAskedPause(retried, retryAfter(70), []), retried)
+})

@@ -7,7 +7,7 @@ import {
   isSetteeError,
 } from '@settee/kit/internal'
 import { maxErrorLength } from '../errors.ts'
-import { findAskedPause } from './retry-after.ts'
+import { findAskedPause, unwrapRetryAfter } from './retry-after.ts'
 import type { StepEnding } from './step-ending.ts'
 
 /**
@@ -53,7 +53,7 @@ export function classifyByPolicy(
   now = 0,
 ): StepEnding {
   const { refusesOn } = policy
-  const error = describeError(thrown, maxErrorLength)
+  const error = describeError(unwrapRetryAfter(thrown), maxErrorLength)
   if (isRefusal(thrown, refusesOn)) {
     // A refusal proves that the step had no effect only if no earlier attempt may have had an
     // effect. For example, "not enough money" may be caused by an earlier attempt that debited the

@@ -26,5 +26,5 @@ it('only a newer format becomes a problem of the history', () => {
 })
 
 it('a step and its compensation have the same step key', () => {
-  assert.deepEqual(['pay#2', 'pay#2!undo'].map(stepKeyOf), ['pay#2', 'pay#2'])
+  assert.deepEqual(['charge#2', 'charge#2!undo'].map(stepKeyOf), ['charge#2', 'charge#2'])
 })
