@@ -27,3 +27,14 @@ it('an open firing, or another than the expected one, is not erased', () => {
     assert.deepEqual(applyRecord(state, eraseRecord('workflow:w@/a', id)), [0])
   assert.deepEqual([isErased(open), state.long!.erasures.size], [false, 1])
 })
+
+it('the latest 100,000 erasures are remembered, also of work that only an archive has', () => {
+  const { state } = liveErased()
+  const { erasures } = state.long!
+  for (let i = 1; i < 100_000; i++) erasures.set(`workflow:w@/${i}`, 0)
+  assert.deepEqual(applyRecord(state, eraseRecord('workflow:w@/archived', 0)), [1])
+  assert.deepEqual(
+    [erasures.size, erasures.has('workflow:w@/b'), erasures.get('workflow:w@/archived')],
+    [100_000, false, 1000],
+  )
+})

@@ -1,7 +1,10 @@
-/** A scenario for the stored formats of long histories. */
+/** Drives long histories in the core, and has a scenario for their stored formats. */
+import { callName } from '../../../src/core/call-ids.ts'
 import type { Content } from '../../../src/core/commands.ts'
+import { longResults, type LongResult } from '../../../src/core/long-commands.ts'
 import { stageKeyOf } from '../../../src/core/staging.ts'
-import { Core } from './core.ts'
+import type { Firing, ShardRun } from '../../../src/core/state.ts'
+import { Core, emptyCheckpoint } from './core.ts'
 
 const job = 'workflow:w@1'
 const limits = { maxUnseen: 9, maxLength: 900 }
@@ -39,4 +42,28 @@ export function liveLong(): Core {
   core.apply('unstage', { stageKey: stage('gone', 'z') })
   stage('kept', 'z')
   return core
+}
+
+/** A core that has the job of a workflow. */
+export class LongCore extends Core {
+  readonly job = this.define(job)
+
+  launch(key: string, payload = '[1]', more: Partial<Content<'launch'>> = {}): LongResult {
+    const origin = { job, cause: 'call', key, payload, trace: '', at: 0, priority: 0 } as const
+    return longResults[this.apply('launch', { ...origin, signal: undefined, ...more })]!
+  }
+
+  find(key: string): Firing {
+    return this.state.durables.get(callName(job, key))!
+  }
+
+  post(key: string, signalId: string, text: string): LongResult {
+    const signal = { signalId, text, isAction: false, limits }
+    return longResults[this.apply('post', { job, key, signal })]!
+  }
+
+  append({ offset: run, token }: ShardRun, more: Partial<Content<'append'>>): void {
+    const unchanged = { ...emptyCheckpoint, summary: undefined, result: undefined, effects: [] }
+    this.apply('append', { run, token, ...unchanged, limits, ...more })
+  }
 }
