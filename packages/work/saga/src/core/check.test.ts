@@ -133,6 +133,7 @@ const inBothForms = {
   'hold mail ship': 'no-compensation mail ship → hold ship mail',
   'mail ship(mail)': 'no-compensation mail ship',
   'credit debit': 'credit-before-debit credit debit → debit credit',
+  'credit debit credit2': 'credit-before-debit credit debit → debit credit credit2',
   'credit look debit(look) mail': 'credit-before-debit credit debit → look debit credit mail',
   'credit charge': 'credit-before-debit credit charge',
   'debit credit credit2 debit2': 'credit-before-debit credit2 debit2 → debit credit debit2 credit2',

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { refuse, sagaEvent } from '@settee/durable/internal'
+import { classifyFailure } from '@settee/durable/internal/core'
 import { defineSaga, type Saga } from '../client/define.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { decide, shapeOf, type Decision } from './engine.ts'
@@ -65,6 +66,7 @@ class Scenario {
       result instanceof Error ? { error: result } : { result },
       variables,
       this.sagaLog.slots.get(key)!.earlier,
+      { classifyFailure, now: this.now, stepDefaults: undefined },
     )
     this.calls.delete(key)
     this.sagaLog.add({ is: 'end', key, ...ending, at: this.now })
@@ -389,4 +391,20 @@ it('retrying a step voids later and enclosing decisions, but no call and no othe
     keys.filter((key) => slots.get(key)!.ending === undefined),
     ['p[0]/behind', 'p'],
   )
+})
+
+it('a step that waits after an outage is retried only by an operator', () => {
+  const saga = held.step('pack', { ...undoable, whenExhausted: 'wait' })
+  const scenario = new Scenario(saga).end('hold').end('pack', doubt).at(1e9)
+  assert.deepEqual([scenario.calls.size, scenario.decision.problem?.key], [0, 'pack'])
+  scenario.order('forward', 'pack').is('pack')
+})
+
+it('a step keeps its pause after its retries have become an incident', () => {
+  const backoff = { minMs: 50, maxMs: 50, jitter: 0 }
+  const saga = held.step('pack', { run, compensate: run, backoff, retryForMs: 1e6 })
+  const scenario = new Scenario(saga).end('hold').end('pack', doubt)
+  scenario.at(60_100).end('pack', doubt).at(60_149)
+  assert.deepEqual([scenario.calls.size, scenario.decision.problem?.key], [0, 'pack'])
+  assert.ok(scenario.at(60_150).calls.has('pack'))
 })
