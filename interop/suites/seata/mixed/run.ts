@@ -23,7 +23,7 @@ export async function runTestSet(report: Report, { short }: TestSetOptions): Pro
       const coordinator = await startMixedCoordinator(kind)
       try {
         for (const version of short ? clientVersions.slice(-1) : clientVersions) {
-          await checkVersion({ coordinator, version, servers, logFolder, report })
+          await checkVersion({ coordinator, version, servers, logFolder, report }, short)
         }
       } finally {
         await coordinator.stop()
@@ -34,7 +34,7 @@ export async function runTestSet(report: Report, { short }: TestSetOptions): Pro
   }
 }
 
-async function checkVersion(options: MixedOptions): Promise<void> {
+async function checkVersion(options: MixedOptions, short: boolean): Promise<void> {
   const { coordinator, version, report } = options
   const cluster = await MixedCluster.open(options)
   try {
@@ -44,7 +44,7 @@ async function checkVersion(options: MixedOptions): Promise<void> {
       )
       await checkOutcomes(group, cluster, database)
       // The undo logs do not depend on the coordinator.
-      if (coordinator.kind === 'settee') await checkColumns(group, cluster, database)
+      if (coordinator.kind === 'settee' && !short) await checkColumns(group, cluster, database)
     }
     if (version !== '1.5.2') await checkTcc(options, cluster)
   } finally {
