@@ -86,8 +86,8 @@ export class Runtime {
     const { modules = [], argv, env, http = {}, ...identity } = options
     const firstModule = findModule(host.modules, host.firstModule)
     // Global modules have the distance Number.MAX_VALUE.
-    firstModule.distance = Infinity
-    findModule(host.modules, host.lastModule).distance = -1
+    setHookRank(firstModule, Infinity)
+    setHookRank(findModule(host.modules, host.lastModule), -1)
     const discovery = new Discovery(host.modules, firstModule, RUNTIME)
     const app = createApp(identity).use([...modules.flat(), ...discovery.createModules()])
     const sources = { ...(argv && { argv }), ...(env && { env }) }
@@ -181,6 +181,13 @@ export class Runtime {
   #stop(): Promise<void> {
     return (this.#stopped ??= this.#host.launcher.stop(this.#running))
   }
+}
+
+/** A module with a higher rank is initialised earlier. */
+function setHookRank(module: NestModule, rank: number): void {
+  module.distance = rank
+  // Nest 12.8 sorts by this first, and assigns it to global modules just before the first hook.
+  Object.defineProperty(module, 'hooksPriority', { get: () => rank, set() {}, configurable: true })
 }
 
 function findModule(modules: ModulesContainer, type: Type): NestModule {
