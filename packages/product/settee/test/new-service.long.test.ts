@@ -25,10 +25,12 @@ import { anyPorts, start, type Ended, type Running } from './process.ts'
 const origin = join(import.meta.dirname, '../../../..')
 const copy = createTemporaryFolder(untilExit)
 
-before(() => {
+before(async () => {
   for (const path of listFiles(origin)) cpSync(join(origin, path), join(copy, path))
   execFileSync('git', ['init', '--quiet'], { cwd: copy })
   linkModules()
+  // In a checkout, `npm ci` has done this.
+  await runScript('scripts/pack/entry-files.ts')
 })
 
 /** Files that git tracks or would track. */
