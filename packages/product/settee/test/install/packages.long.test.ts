@@ -5,16 +5,19 @@
  */
 import assert from 'node:assert/strict'
 import { cpSync, readdirSync } from 'node:fs'
-import { join } from 'node:path'
-import { before, test } from 'node:test'
+import { basename, dirname, join } from 'node:path'
+import { test } from 'node:test'
 import { allPackages, assertDemoPasses, createScratch, pack, Project, version } from './project.ts'
 
 const scratch = createScratch()
 const packed = join(scratch, 'packed')
 const project = new Project(join(scratch, 'app'))
 
-before(async () => {
-  await pack(packed, ...allPackages)
+test('all packages can be packed, and installed together', async (t) => {
+  // On a busy machine, one command for all would take longer than a test may be silent.
+  for (const [group, flags] of Map.groupBy(allPackages, (flag) => basename(dirname(flag))))
+    await t.test(`the group ${group}`, () => pack(packed, ...flags))
+  assert.equal(readdirSync(packed).length, allPackages.length)
   await project.run(
     'npm',
     'install',
