@@ -38,3 +38,7 @@ it('the latest 100,000 erasures are remembered, also of work that only an archiv
     [100_000, false, 1000],
   )
 })
+
+it('the id of an erased firing leads to what remains of it', () => {
+  assert.deepEqual(liveErased().state.durables.get('workflow:w@/b')?.memory?.entries, ['e'])
+})

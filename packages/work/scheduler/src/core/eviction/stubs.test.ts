@@ -45,3 +45,17 @@ it('stubs are found by id, name, order and due time, while pages split and merge
   for (const stub of model.values()) stubs.remove(stub)
   assert.deepEqual([stubs.size, stubs.tables.size, stubs.find('a@/2')], [0, 0, undefined])
 })
+
+it('an early due time survives when its page takes in later ones', () => {
+  const [stubs, job] = [new Stubs<Job>(), jobs[0]!]
+  const all = Array.from({ length: 3000 }, (_, i) => ({
+    job,
+    id: i + 1,
+    dueAt: i,
+    write: 1,
+    checksum: 1,
+  }))
+  for (const stub of all) stubs.add(stub, `a@/${stub.id}`)
+  for (const stub of all) if (stub.id % 100 !== 1) stubs.remove(stub)
+  assert.deepEqual([...stubs.tableOf(job).takeDue(0)], [1])
+})

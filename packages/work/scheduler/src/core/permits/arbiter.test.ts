@@ -78,3 +78,17 @@ it('an invalid limit is refused', () => {
     assert.throws(() => defineLimit('bank', options as never), { code })
   assert.throws(() => defineLimit('a bank', { perKey: 1 }), { code })
 })
+
+it('a new leader of a partition frees the permits that it does not report again', () => {
+  const arbiter = new Arbiter()
+  assert.deepEqual(connect({ concurrency: 1 }, arbiter)(0, { id: 1, phase: 'held' }, { id: 2 }), [])
+  assert.deepEqual(connect({ concurrency: 1 }, arbiter)(0, { id: 2 }), [2])
+})
+
+it('an offer is not sent if its claim has ended meanwhile', () => {
+  const arbiter = new Arbiter()
+  const report = connect({ perSecond: 1 }, Object.assign(arbiter, { restartedMs: 0 }))
+  assert.deepEqual(report(0, { id: 1 }, { id: 2 }), [])
+  arbiter.makeOffers(1, 1000)
+  assert.deepEqual(report(1000, { id: 1, phase: 'ended' }), [2])
+})
