@@ -4,6 +4,7 @@ import { createServer, request as sendRequest } from 'node:http'
 import { connect, type AddressInfo } from 'node:net'
 import { pipeline } from 'node:stream'
 import type { TestContext } from 'node:test'
+import { pipeBody } from './pipe.ts'
 
 /** @param portOf maps the port that a request names to the local one; 0 refuses a tunnel. */
 export async function startProxy(
@@ -19,10 +20,9 @@ export async function startProxy(
     const upstreamRequest = sendRequest(
       { ...target, method, path, headers },
       (upstreamResponse) => {
-        pipeline(
+        pipeBody(
           upstreamResponse,
           response.writeHead(upstreamResponse.statusCode!, upstreamResponse.headers),
-          () => {},
         )
       },
     )

@@ -1,8 +1,9 @@
 /** Connects the option `console` to each framework. The proxy is loaded only if the option is set. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { pipeline, Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import type { AppContext } from '@settee/boot/internal'
 import { callWithContext, checkOptionNames } from '@settee/kit/internal'
+import { pipeBody } from '@settee/wire/internal'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { badOption, type ConsoleOptions } from '../adapter/options.ts'
 import { onResponseClosed } from '../adapter/response-close.ts'
@@ -101,7 +102,7 @@ export class ConsoleMount {
     for (const cookie of cookies) response.appendHeader('set-cookie', cookie)
     response.writeHead(status, headers)
     if (typeof body === 'string') response.end(body)
-    else pipeline(body, response, () => {})
+    else pipeBody(body, response)
   }
 
   async serveWeb(hono: WebContext): Promise<Response> {

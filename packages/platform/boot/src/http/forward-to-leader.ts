@@ -4,9 +4,8 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { pipeline } from 'node:stream'
 import { messageOf, sleep } from '@settee/kit/internal'
-import { originOf } from '@settee/wire/internal'
+import { originOf, pipeBody } from '@settee/wire/internal'
 import { bootError } from '../errors.ts'
 import type { AppContext } from '../module.ts'
 
@@ -94,7 +93,7 @@ function relay(
         leaderResponse.statusCode!,
         forwardableHeaders(leaderResponse, ['transfer-encoding']),
       )
-      pipeline(leaderResponse, response, () => {})
+      pipeBody(leaderResponse, response)
       resolve(true)
     })
     if (isReadOnly) leaderRequest.end()

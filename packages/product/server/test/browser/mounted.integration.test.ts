@@ -5,11 +5,11 @@ import { once } from 'node:events'
 import { request } from 'node:http'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
-import { pipeline } from 'node:stream'
 import { test } from 'node:test'
 import { setteeFastify, type SetteeFastifyOptions } from '@settee/http/fastify'
 import { listenerAddressOf } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
+import { pipeBody } from '@settee/wire/internal'
 import { createCertificate } from '@settee/wire/internal/secure'
 import Fastify from 'fastify'
 import { createApp } from '../../src/application.ts'
@@ -93,7 +93,7 @@ test('the login works behind a proxy that ends TLS and changes Host', async () =
       agent: false,
     }
     const sent = request(url + incoming.url, options, (answer) =>
-      pipeline(answer, outgoing.writeHead(answer.statusCode!, answer.headers), () => {}),
+      pipeBody(answer, outgoing.writeHead(answer.statusCode!, answer.headers)),
     )
     incoming.pipe(sent).on('error', () => outgoing.destroy())
   })

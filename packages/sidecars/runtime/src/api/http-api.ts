@@ -1,9 +1,8 @@
 /** The HTTP port, which serves the routes of the building blocks. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { pipeline } from 'node:stream'
 import type { AppContext } from '@settee/boot/internal'
 import { callWithContext, isSetteeError } from '@settee/kit/internal'
-import { HttpListener, isLoopback, readBody } from '@settee/wire/internal'
+import { HttpListener, isLoopback, pipeBody, readBody } from '@settee/wire/internal'
 import { mayComeFromWebPage } from '@settee/wire/internal/web-pages'
 import type { RuntimeConfig } from '../config/model.ts'
 import { runtimeError } from '../errors.ts'
@@ -148,5 +147,5 @@ function send(response: ServerResponse, { status, headers = {}, body, stream }: 
   if (stream === undefined) return void response.end(body)
   response.flushHeaders()
   // A failure breaks the connection, so the client can tell it from the end of the body.
-  pipeline(stream, response, () => {})
+  pipeBody(stream, response)
 }
