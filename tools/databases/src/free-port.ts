@@ -9,7 +9,7 @@ const lowestPort = 15_000
 const highestPort = 32_000
 const portAttempts = 100
 
-/** The ports that were already returned; their servers may not be listening yet. */
+/** The ports that were already claimed; their servers may not be listening yet. */
 const given = new Set<number>()
 
 /**
@@ -19,13 +19,27 @@ const given = new Set<number>()
 export async function freePort(secondOffset = 0): Promise<number> {
   for (let attempts = 0; attempts < portAttempts; attempts++) {
     const port = randomInt(lowestPort, highestPort)
-    if (given.has(port) || !(await isFree(port))) continue
-    const second = port + secondOffset
-    if (second !== port && (given.has(second) || !(await isFree(second)))) continue
-    given.add(port).add(second)
-    return port
+    if (!(await claimPort(port))) continue
+    if (secondOffset === 0 || (await claimPort(port + secondOffset))) return port
   }
   throw new Error(`no port from ${lowestPort} to ${highestPort} is free on ${host}`)
+}
+
+/** Whether the port is free and unclaimed. The claim lasts until this process ends. */
+export async function claimPort(port: number): Promise<boolean> {
+  if (given.has(port)) return false
+  given.add(port)
+  return (await lockPort(port)) && (await isFree(port))
+}
+
+/** Other processes see the claim as an abstract socket, which only Linux has. */
+function lockPort(port: number): Promise<boolean> {
+  if (process.platform !== 'linux') return Promise.resolve(true)
+  return new Promise((resolve) => {
+    const lock = createServer().unref()
+    lock.once('error', () => resolve(false))
+    lock.listen(`\0settee-test-port-${port}`, () => resolve(true))
+  })
 }
 
 function isFree(port: number): Promise<boolean> {
