@@ -97,6 +97,8 @@ export class Process implements SessionOwner {
         owner.pool.closeAll()
       },
     })
+    const review = selector.review.bind(selector)
+    selector.review = () => this.selection.watchReview(review)
     const owner: Omit<DatabaseOwner, 'listJournals' | 'close'> = {
       clock,
       selector,

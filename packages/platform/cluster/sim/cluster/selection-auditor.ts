@@ -35,6 +35,9 @@ export class SelectionAuditor {
   readonly #progress: ReadonlyMap<string, Progress>
   /** By host, the outcome of the last login. */
   readonly #outcomes = new Map<number, Problem | 'primary'>()
+  /** The hosts that a review has not reached since they were last found as standbys. */
+  readonly #missedHosts = new Set<number>()
+  #isStartingReview = false
   /** The logins since the last call of `connect` began. */
   #logins: Login[] = []
   /** The old primary that this process could not tell from the current one. */
@@ -56,6 +59,7 @@ export class SelectionAuditor {
     const { world, databaseHosts } = this.#host
     const login: Login = { host, wasStandby: this.#outcomes.get(host) === 'standby' }
     const startedMs = world.nowMs
+    const isReview = this.#isStartingReview
     this.#logins.push(login)
     // Only the first wait for a silent host may cost a leader its lease.
     if (databaseHosts.find(host) === 'silent' && this.#outcomes.get(host) !== 'silent')
@@ -66,9 +70,20 @@ export class SelectionAuditor {
       this.#outcomes.set(host, 'primary')
       return session
     } catch (error) {
-      this.#outcomes.set(host, toFailure(error).problem)
+      const { problem } = toFailure(error)
+      this.#outcomes.set(host, problem)
+      if (problem === 'standby') this.#missedHosts.delete(host)
+      else if (isReview) this.#missedHosts.add(host)
       throw error
     }
+  }
+
+  /** `review` must start its logins before it returns. */
+  watchReview(review: () => Promise<void>): Promise<void> {
+    this.#isStartingReview = true
+    const reviewing = review()
+    this.#isStartingReview = false
+    return reviewing
   }
 
   async watchConnect(connect: () => Promise<Session>): Promise<Session> {
@@ -84,7 +99,9 @@ export class SelectionAuditor {
     } catch (error) {
       const isUnchanged =
         primaryHost === databaseHosts.primaryHost && oldPrimary === databaseHosts.oldPrimary
-      this.#onRefusal(toFailure(error), hasProof && isUnchanged, wasStandby && isUnchanged)
+      // While `connect` waits for a silent host, a review can find that the standby has gone.
+      const isKnownStandby = wasStandby && !this.#missedHosts.has(primaryHost)
+      this.#onRefusal(toFailure(error), hasProof && isUnchanged, isKnownStandby && isUnchanged)
       throw error
     }
   }

@@ -30,6 +30,12 @@ it('a standby that was promoted and replaced between two logins needs the operat
   assert.ok('writes fenced by the operator, only it answered' in counts)
 })
 
+it('a standby that went away while a process waited for a silent primary needs the operator', async () => {
+  const { explanation, counts } = await simulateSeed(243_422_622)
+  assert.equal(explanation, '')
+  assert.ok('restarts by the operator, to use an asynchronous standby' in counts)
+})
+
 it('a seed can be run again', async () => {
   assert.deepEqual(await simulateSeed(4), await simulateSeed(4))
 })
