@@ -54,7 +54,8 @@ export function listLongChecks(checkout: Checkout, firstSeed: number): Check[] {
     ...listPrograms(checkout, 'bench').flatMap(({ name }) =>
       divide(`bench ${name}`, npmRun(`bench ${name}`, 'alone', 'bench', name)),
     ),
-    npmRun('bench mq database', 'alone', 'bench', 'mq', 'database'),
+    npmRun('bench mq database, peers', 'alone', 'bench', 'mq', 'database', '64', '1', 'bulk'),
+    npmRun('bench mq database, growth', 'alone', 'bench', 'mq', 'database', 'steady', 'backlog'),
   ]
 }
 
