@@ -32,6 +32,7 @@ export class Shop {
 
   async start(stack: AsyncDisposableStack): Promise<void> {
     await this.#createDatabases(stack)
+    // Remoting also listens two ports lower, for RocketMQ's VIP channel.
     const [txPort, remotingPort] = [await freePort(), await freePort(-2)]
     this.orderPort = await freePort()
     this.node = await createNodeProcess(stack, [

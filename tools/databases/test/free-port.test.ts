@@ -13,3 +13,7 @@ test('another process cannot claim ports whose server does not listen yet', { sk
   const output = execFileSync(process.execPath, ['--input-type=module', '--eval', script])
   assert.equal(String(output), '[false,false]\n')
 })
+
+test('the second port is also below the ports of outgoing connections', async () => {
+  for (let draws = 0; draws < 10; draws++) assert.ok((await freePort(12_000)) + 12_000 < 32_000)
+})
