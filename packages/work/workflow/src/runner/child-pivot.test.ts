@@ -3,6 +3,7 @@ import { it } from 'node:test'
 import { drive, nothing } from '../../test/support/driven-workflow.ts'
 import { defineWorkflow } from '../client/define.ts'
 import { resultOf } from '../core/reports.ts'
+import { nextPayloadOf } from './continuation.ts'
 
 const wire = defineWorkflow('wire', async () => {})
 const child = 'child(wire)#1'
@@ -64,8 +65,37 @@ it('the pivot of an earlier generation binds the parent', async () => {
     return flow.continueAsNew()
   })
   await first.end('wire#1')
-  const payload = first.instance.history.close!.value!
+  const payload = nextPayloadOf(first.instance.history)
   const second = await drive(async (_, input) => typeof input, { payload, generation: 1 })
   const { pivot, value } = resultOf(second.instance.history)
   assert.deepEqual([pivot, value], ['wire#1', '"undefined"'])
+})
+
+for (const [status, expected] of [
+  ['succeeded', 'wire#1'],
+  ['failed', undefined],
+] as const) {
+  it(`a pivot that has ${status} after continueAsNew ${expected ? 'binds' : 'does not bind'} the parent`, async () => {
+    const first = await drive(async (flow) => {
+      void flow.step('wire', nothing, { kind: 'pivot' })
+      return flow.continueAsNew(2n ** 63n)
+    })
+    await first.end('wire#1', status)
+    const payload = nextPayloadOf(first.instance.history)
+    const second = await drive(async (_, input) => String(input), { payload, generation: 1 })
+    const { pivot, value } = resultOf(second.instance.history)
+    assert.deepEqual([pivot, value], [expected, '"9223372036854775808"'])
+  })
+}
+
+it('a grandchild that passes a pivot after continueAsNew binds the parent', async () => {
+  const first = await drive(async (flow) => {
+    await Promise.race([flow.child(wire, undefined), flow.step('ship', nothing)])
+    return flow.continueAsNew()
+  })
+  await first.end('ship#1')
+  await first.endChild(child, wired)
+  const payload = nextPayloadOf(first.instance.history)
+  const second = await drive(async () => {}, { payload, generation: 1 })
+  assert.equal(resultOf(second.instance.history).pivot, child)
 })

@@ -41,11 +41,26 @@ export async function completeContinuation(
     const pivot = history.bindingPivot
     if (!isParsed && pivot === undefined) return ending
     const handover: Handover = { isParsed, ...(pivot !== undefined && { pivot }) }
-    const next = encodeValue([inputOf(ending.payload), handover], 'the input of a workflow')!
-    return { ...ending, payload: next }
+    return { ...ending, payload: encodePayload(inputOf(ending.payload), handover) }
   } catch (error) {
     return { how: 'bug', error }
   }
+}
+
+/**
+ * The payload of the next generation, once this one has finished. A step or child that was still
+ * open at the end of the function can have passed a pivot since then.
+ */
+export function nextPayloadOf({ close, bindingPivot: pivot }: History): string {
+  const payload = close!.value!
+  if (pivot === undefined) return payload
+  const [input, handover] = decodeValue(payload) as [unknown, Handover?]
+  if (handover?.pivot !== undefined) return payload
+  return encodePayload(input, { isParsed: false, ...handover, pivot })
+}
+
+function encodePayload(input: unknown, handover: Handover): string {
+  return encodeValue([input, handover], 'the input of a workflow')!
 }
 
 /** @throws SETTEE_WORKFLOW_BAD_OPTION if the value is invalid, or could be meant either way. */

@@ -22,6 +22,7 @@ import { findUnread, findUnusedEvents, resultOf } from '../core/reports.ts'
 import { encodeResult, encodeSummary } from '../core/summary.ts'
 import { workflowError } from '../errors.ts'
 import { encodeError } from '../values.ts'
+import { nextPayloadOf } from './continuation.ts'
 import type { Instance } from './instance.ts'
 import { stopReasonOf, timeoutError } from './settlement.ts'
 import { addNextRun, passOnRun } from './next-run.ts'
@@ -218,10 +219,10 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   }
 
   #continue(checkpoint: LongCheckpoint): LongCheckpoint {
-    const { job, value } = this.#instance.history.close!
+    const { history } = this.#instance
     const next = {
-      job: job!,
-      payload: passOnRun(this.#instance.history, value!),
+      job: history.close!.job!,
+      payload: passOnRun(history, nextPayloadOf(history)),
       unread: findUnread(this.#instance),
     }
     return { ...checkpoint, effects: [...checkpoint.effects!, { kind: 'continue', ...next }] }
