@@ -83,12 +83,13 @@ export class SeededWorld<Fault extends string> {
   /**
    * @param goalOf called after each event; returns the next unmet goal, or an empty string at the
    *   end.
+   * @param workloadMs how long this seed's workload may take, if that can exceed the usual limit.
    */
-  async run(goalOf: () => string): Promise<SeedResult> {
+  async run(goalOf: () => string, workloadMs = 0): Promise<SeedResult> {
     const { queue, trace } = this
     const isOver = () =>
       !goalOf() || this.violation !== undefined || queue.eventCount > maxEventCount
-    await queue.run(isOver, endWithinMs)
+    await queue.run(isOver, Math.max(endWithinMs, workloadMs))
     this.check(goalOf() === '', goalOf(), `not after ${Math.round(queue.nowMs)} ms`)
     const { violation } = this
     const lines = violation && [

@@ -25,9 +25,9 @@ export class World extends SeededWorld<(typeof faults)[number]> {
   }
 
   /** Histories store stacks. Their paths would make the course of a seed depend on the folder. */
-  override async run(goalOf: () => string): Promise<SeedResult> {
+  override async run(goalOf: () => string, workloadMs?: number): Promise<SeedResult> {
     const { stackTraceLimit } = Error
     Error.stackTraceLimit = 0
-    return super.run(goalOf).finally(() => (Error.stackTraceLimit = stackTraceLimit))
+    return super.run(goalOf, workloadMs).finally(() => (Error.stackTraceLimit = stackTraceLimit))
   }
 }

@@ -66,6 +66,19 @@ export function drawProgram(
   return { name, version, body, continueCount: chance.happens(0.25) ? 1 : 0 }
 }
 
+/** The most runs that one workflow of this name can have, with its generations and descendants. */
+export function countRuns(programs: readonly Program[], name: string): number {
+  const countIn = (block: Block): number => block.reduce((sum, one) => sum + countOf(one), 0)
+  const countOf = (statement: Statement): number => {
+    if (statement.kind === 'loop') return statement.count * countIn(statement.body)
+    if (statement.kind === 'child' || statement.kind === 'start')
+      return countRuns(programs, statement.target)
+    return 'blocks' in statement ? countIn(statement.blocks.flat()) : 0
+  }
+  const versions = programs.filter((program) => program.name === name)
+  return Math.max(...versions.map((one) => (one.continueCount + 1) * (1 + countIn(one.body))))
+}
+
 class Generator {
   readonly #chance: Chance
   readonly #children: readonly string[]

@@ -9,7 +9,10 @@ import { TestCluster, type Backup } from './cluster.ts'
 import { deploy } from './deployments.ts'
 import { rootIdOf, rootName } from './interpreter.ts'
 import { Operator } from './operator.ts'
-import { drawProgram, rootCount, type Program } from './program.ts'
+import { countRuns, drawProgram, rootCount, type Program } from './program.ts'
+
+/** Loops and generations can make dozens of runs wait one after another, and again after a restore. */
+const limitPerRunMs = 30_000
 
 function drawPrograms(chance: Chance): Program[] {
   return [
@@ -24,7 +27,8 @@ export function simulateSeed(seed: number): Promise<SeedResult> {
   const world = new World(seed)
   const { chance } = world
   const evicts = chance.happens(0.7)
-  const cluster = new TestCluster(world, drawPrograms(chance), { evicts })
+  const programs = drawPrograms(chance)
+  const cluster = new TestCluster(world, programs, { evicts })
   let goal = 'each workflow ends once the faults have stopped'
   let backup: Backup | undefined
   cluster.onWrite = (store) => crashAtRandom(world, cluster, store === 'table' ? 0.1 : 0.005)
@@ -44,7 +48,7 @@ export function simulateSeed(seed: number): Promise<SeedResult> {
     goal = ''
   }
   world.spawn(live())
-  return world.run(() => goal)
+  return world.run(() => goal, limitPerRunMs * countRuns(programs, rootName))
 }
 
 async function runUnderFaults(world: World, cluster: TestCluster): Promise<void> {

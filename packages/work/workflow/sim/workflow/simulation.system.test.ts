@@ -11,3 +11,15 @@ it('workflows agree with the model under faults, and a seed can be replayed', as
     assert.ok(met.includes(wanted), wanted)
   assert.deepEqual(await simulateSeed(2), results[1])
 })
+
+it('a hundred children in nested loops and generations end, also after a restore', async () => {
+  const { explanation, counts } = await simulateSeed(80_258_930)
+  assert.equal(explanation, '')
+  assert.ok(counts.children >= 100 && counts.restores === 1, JSON.stringify(counts))
+})
+
+it('a pivot that ends after continueAsNew keeps the parent from compensating', async () => {
+  const { explanation, counts } = await simulateSeed(2192)
+  assert.equal(explanation, '')
+  assert.ok('children with a pivot' in counts && 'runs continued' in counts)
+})
