@@ -4,8 +4,9 @@
  * No node can avoid an old primary in three cases, so operators must fence it:
  *
  * - The current primary does not answer, and the old one has all that the process has seen.
- * - The current primary does not answer, and the old one was a standby at the previous login. It
- *   was promoted and replaced in between, and the process must use a promoted standby.
+ * - The current primary does not answer, and the old one was last known as a standby. It was
+ *   promoted and replaced in between, and the process must use a promoted standby, also one that
+ *   has restarted while there was no primary.
  * - The standby was asynchronous, and only the old primary has some confirmed commits.
  *
  * The first such write is counted, and the operator stops the old primary just before it takes
@@ -20,7 +21,7 @@ import { journalName, timeoutMs } from './world.ts'
 
 interface Login {
   readonly host: number
-  /** Whether the previous login on this host has found a standby. */
+  /** Whether this host was last known as a standby, and has not been missed since. */
   readonly wasStandby: boolean
   /** Set if it has reached a primary in time. */
   serverId?: string
@@ -35,7 +36,9 @@ export class SelectionAuditor {
   readonly #progress: ReadonlyMap<string, Progress>
   /** By host, the outcome of the last login. */
   readonly #outcomes = new Map<number, Problem | 'primary'>()
-  /** The hosts that a review has not reached since they were last found as standbys. */
+  /** The hosts whose last known role is that of a standby. */
+  readonly #standbyHosts = new Set<number>()
+  /** The hosts that were absent while another server was in use, and were no standby since. */
   readonly #missedHosts = new Set<number>()
   #isStartingReview = false
   /** The logins since the last call of `connect` began. */
@@ -57,7 +60,8 @@ export class SelectionAuditor {
 
   async watchLogin(host: number, opening: Promise<Session>): Promise<Session> {
     const { world, databaseHosts } = this.#host
-    const login: Login = { host, wasStandby: this.#outcomes.get(host) === 'standby' }
+    const wasStandby = this.#standbyHosts.has(host) && !this.#missedHosts.has(host)
+    const login: Login = { host, wasStandby }
     const startedMs = world.nowMs
     const isReview = this.#isStartingReview
     this.#logins.push(login)
@@ -68,12 +72,15 @@ export class SelectionAuditor {
       const session = await opening
       if (world.nowMs - startedMs < promptLoginMs) login.serverId = session.serverId
       this.#outcomes.set(host, 'primary')
+      this.#standbyHosts.delete(host)
       return session
     } catch (error) {
       const { problem } = toFailure(error)
       this.#outcomes.set(host, problem)
-      if (problem === 'standby') this.#missedHosts.delete(host)
-      else if (isReview) this.#missedHosts.add(host)
+      if (problem === 'standby') {
+        this.#standbyHosts.add(host)
+        this.#missedHosts.delete(host)
+      } else if (isReview) this.#missedHosts.add(host)
       throw error
     }
   }
@@ -94,6 +101,8 @@ export class SelectionAuditor {
     try {
       const session = await connect()
       this.#newestServerId = session.serverId
+      for (const { host } of this.#logins)
+        if (this.#outcomes.get(host) !== 'standby') this.#missedHosts.add(host)
       if (session.serverId === databaseHosts.oldPrimary?.id) this.#onOldPrimary()
       return session
     } catch (error) {

@@ -24,10 +24,13 @@ it('all invariants hold, in seeds that reach the hard cases', async () => {
   )
 })
 
-it('a standby that was promoted and replaced between two logins needs the operator', async () => {
-  const { explanation, counts } = await simulateSeed(34_919_390)
-  assert.equal(explanation, '')
-  assert.ok('writes fenced by the operator, only it answered' in counts)
+it('a standby that was promoted and replaced unnoticed needs the operator', async () => {
+  // In the second seed, it is also down for one login, while no primary answers.
+  for (const seed of [34_919_390, 101_134_682]) {
+    const { explanation, counts } = await simulateSeed(seed)
+    assert.equal(explanation, '')
+    assert.ok('writes fenced by the operator, only it answered' in counts)
+  }
 })
 
 it('a standby that went away while a process waited for a silent primary needs the operator', async () => {
