@@ -31,3 +31,19 @@ test('both sides do the same work, and a machine that slows down steadily affect
   )
   assert.deepEqual(ratios, ['0.666667', '1.500000', '1.500000'])
 })
+
+test('the warm-up doubles the operations in flight until it reaches the load of the case', async () => {
+  const loads = new Set<number>()
+  const side = {
+    async runTurn({ inFlight }: Turn) {
+      loads.add(inFlight)
+      return 100
+    },
+    settle: async () => ({}),
+    readCpuUs: () => ({ all: 0, server: 0 }),
+  }
+  const cases = [{ inFlight: 20, warmUpCount: 0 }]
+  const workload: Workload = { title: '', cases, start: () => assert.fail() }
+  await measureSides([side, side], { workload, cases }, true)
+  assert.deepEqual([...loads], [1, 2, 4, 8, 16, 20])
+})

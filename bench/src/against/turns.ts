@@ -37,6 +37,9 @@ export async function measureSides(
 /** Both sides run at once. Returns the first turn to measure. */
 async function warmUp(sides: readonly Runner[], oneCase: Case, pace: Pace): Promise<Turn> {
   const { inFlight, warmUpCount } = oneCase
+  // The full load would make the calls of cold processes exceed their timeouts.
+  for (let count = 1; count < inFlight; count *= 2)
+    await Promise.all(sides.map((side) => side.runTurn({ inFlight: count, count })))
   const endMs = performance.now() + pace.limitMs
   let [turn, doneCount] = [{ inFlight, count: inFlight }, 0]
   do {
