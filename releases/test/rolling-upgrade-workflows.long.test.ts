@@ -28,7 +28,7 @@ import {
 } from '../src/rolling/payments.ts'
 
 const partitionCount = 6
-/** Payments that each worker must complete in every stage. */
+/** Payments whose last step each worker must run in every stage. */
 const paymentsPerStage = 5
 
 /** The status of a held payment. */
@@ -100,11 +100,16 @@ async function runStage(cluster: Cluster, versions: readonly string[]): Promise<
   await waitForPartitions(nodes)
   const names = [...cluster.workers.keys()]
   const count = () => Promise.all(names.map((one) => countStatements(bank, one)))
+  // The scheduler prefers the least busy worker. Held statements fill that one, until the worker
+  // with the held payments gets runs too.
+  await bank.query(`INSERT INTO hold VALUES ('statement')`)
   const before = await count()
   await eventually(async () => {
     const gains = (await count()).map((total, i) => total - before[i]!)
-    assert.ok(Math.min(...gains) >= paymentsPerStage, `the load has stalled at ${gains.join()}`)
+    const counts = names.map((one, i) => `${one}: ${gains[i]}`).join(', ')
+    assert.ok(Math.min(...gains) >= paymentsPerStage, `too few statements (${counts})`)
   })
+  await bank.query(`DELETE FROM hold WHERE kind = 'statement'`)
   await checkHeldPayments(cluster)
   console.log(`nodes ${versions.join(' ')}, workers ${names.join(' ')}`)
 }
@@ -145,6 +150,7 @@ for (const old of listEarlierReleases(snapshotFiles.partitions)) {
     const cluster = await startCluster(stack, previous)
     const { nodes, workers, startWorker } = cluster
     startWorker(previous, 'old1', 'hold')
+    await checkHeldPayments(cluster)
     startWorker(previous, 'old2')
     const versions = [old, old, old]
     await runStage(cluster, versions)

@@ -4,7 +4,7 @@ import { findViolations } from './audit.ts'
 
 const tables = `CREATE TABLE payments (id TEXT PRIMARY KEY, scenario TEXT);
   CREATE TABLE payment_effects (id TEXT, kind TEXT, token TEXT, application TEXT);
-  CREATE TABLE hold AS SELECT 1 AS one`
+  CREATE TABLE hold AS SELECT unnest(ARRAY['sleep', 'credit', 'refund']) AS kind`
 
 const rules = {
   'not each effect of a payment once': `SELECT concat_ws(' ', id, kinds) AS id FROM payments

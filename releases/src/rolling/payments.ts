@@ -11,7 +11,7 @@ export type Scenario = (typeof scenarios)[number]
 
 export interface Payment {
   readonly scenario: Scenario
-  /** A held payment stays in its scenario while the table `hold` has a row. */
+  /** A held payment stays in its scenario until the table `hold` is emptied. */
   readonly isHeld: boolean
 }
 
@@ -39,14 +39,16 @@ export function heldIdsOf(scenario: Scenario): string[] {
 
 function createBank(pool: pg.Pool, application: string) {
   const once = barrier(pool)
-  const isOnHold = async () => (await pool.query('SELECT FROM hold')).rowCount !== 0
-  /** A held step has committed its effect, and does not return. */
+  const isOnHold = async (kind: string) =>
+    (await pool.query('SELECT FROM hold WHERE kind = $1', [kind])).rowCount !== 0
+  /** A held step has committed its effect, and does not return while `hold` lists its kind. */
   const book =
     (kind: string, { id, token }: Reference, isHeld = false) =>
     async (step: Step<unknown>): Promise<void> => {
       const insert = 'INSERT INTO payment_effects VALUES ($1, $2, $3, $4)'
       await once(step, async (db) => void (await db.query(insert, [id, kind, token, application])))
-      while (isHeld && (await isOnHold())) await sleep(pollMs, undefined, { signal: step.signal })
+      while (isHeld && (await isOnHold(kind)))
+        await sleep(pollMs, undefined, { signal: step.signal })
     }
   return { isOnHold, book }
 }
@@ -57,7 +59,7 @@ export function definePayments(
 ): { payment: Workflow<Payment, string>; statement: Workflow<Reference, void> } {
   const { isOnHold, book } = createBank(pool, application)
   const statement = defineWorkflow('statement', (flow, reference: Reference) =>
-    flow.step('statement', book('statement', reference), patient),
+    flow.step('statement', book('statement', reference, true), patient),
   )
 
   async function wait(flow: Flow, { scenario, isHeld }: Payment): Promise<string> {
@@ -66,7 +68,7 @@ export function definePayments(
     if (scenario === 'dormant') await flow.sleep(yearMs)
     if (scenario === 'sleeping') {
       do await flow.sleep(pollMs)
-      while (isHeld && (await flow.step('check', isOnHold, patient)))
+      while (isHeld && (await flow.step('check', () => isOnHold('sleep'), patient)))
     }
     return scenario
   }
