@@ -38,7 +38,10 @@ export class SelectionAuditor {
   readonly #outcomes = new Map<number, Problem | 'primary'>()
   /** The hosts whose last known role is that of a standby. */
   readonly #standbyHosts = new Set<number>()
-  /** The hosts that were absent while another server was in use, and were no standby since. */
+  /**
+   * The hosts that were no standby when the process chose a server, or that failed a review's login.
+   * A host leaves the set when it answers as a standby.
+   */
   readonly #missedHosts = new Set<number>()
   #isStartingReview = false
   /** The logins since the last call of `connect` began. */
