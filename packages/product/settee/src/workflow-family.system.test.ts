@@ -1,8 +1,8 @@
 // covers: workflow
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { id, WorkflowFixture } from '../test/support/workflow-fixture.ts'
-import { defineWorkflow, workflowEvent } from './index.ts'
+import { createLatch, id, WorkflowFixture } from '../test/support/workflow-fixture.ts'
+import { defineWorkflow, refuse, workflowEvent } from './index.ts'
 
 const fixture = WorkflowFixture.share()
 
@@ -26,4 +26,23 @@ it('a cancellation is refused while a grandchild waits after its pivot', async (
   })
   await fixture.client.signal(wire, id, receipt, undefined)
   assert.deepEqual([await fixture.ending(order), done], ['succeeded', ['held', 'wired']])
+})
+
+it('a parent does not compensate if the pivot of its child has succeeded after continueAsNew', async (t) => {
+  const done: string[] = []
+  const pivot = createLatch()
+  const payout = defineWorkflow('payout', async (flow, isFirst: boolean) => {
+    if (!isFirst) return
+    void flow.step('wire', pivot.run, { kind: 'pivot' })
+    return flow.continueAsNew(false)
+  })
+  const claim = defineWorkflow('claim', async (flow) => {
+    await flow.step('hold', () => done.push('held'), { compensate: () => done.push('released') })
+    await flow.child(payout, true)
+    await flow.step('notify', () => Promise.reject(refuse('the address is unknown')))
+  })
+  await fixture.start(t, claim, { others: [payout] })
+  await pivot.entered
+  pivot.release()
+  assert.deepEqual([(await fixture.problemOf(claim)).key, done], ['notify#1', ['held']])
 })
