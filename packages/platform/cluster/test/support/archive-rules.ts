@@ -8,7 +8,7 @@ import { Tables } from '@settee/journal/internal/tables'
 import { createManualClock } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
-import { openTableDatabase } from '../../src/server/engine/table-database.ts'
+import { explainFailure, openTableDatabase } from '../../src/server/engine/table-database.ts'
 import { testArchiveGroups } from './archive-group-rules.ts'
 import { codec, itemOf, layout, range, startMs, statusOf, type Item } from './archive-items.ts'
 
@@ -164,6 +164,42 @@ const rules: Record<string, (cluster: Cluster, stack: AsyncDisposableStack) => P
       assert.match(leader.archive.tableProblems.write!.message, /have waited/)
     })
     await until(() => leader.archive.unwritten().length === 0)
+  },
+
+  async 'the leader reports missing views if their connection fails twice while the database works'({
+    startNode,
+    tables,
+  }) {
+    const lost = explainFailure(tables.shown, new Error('the connection is lost'))
+    const prepare = tables.prepare.bind(tables)
+    let [attemptCount, isLost] = [0, true]
+    tables.prepare = (schema) => {
+      if (schema.name !== 'views of toy') return prepare(schema)
+      attemptCount++
+      return isLost ? Promise.reject(lost) : prepare(schema)
+    }
+    Object.defineProperty(tables, 'isFailing', { value: true, writable: true })
+    const leader = await startNode(true)
+    const problem = () => leader.archive.tableProblems.views?.message
+    async function problemAfter(count: number) {
+      await leader.runUntil(() => attemptCount === count)
+      return problem()
+    }
+    assert.equal(await problemAfter(2), undefined)
+    Object.assign(tables, { isFailing: false })
+    assert.deepEqual(
+      [problem(), await problemAfter(3), await problemAfter(4)],
+      [undefined, undefined, lost.message],
+    )
+    Object.assign(tables, { isFailing: true })
+    assert.equal(problem(), undefined)
+    Object.assign(tables, { isFailing: false })
+    leader.isLeading = false
+    assert.equal(problem(), undefined)
+    leader.isLeading = true
+    assert.equal(problem(), lost.message)
+    isLost = false
+    await leader.runUntil(() => problem() === undefined)
   },
 
   async 'ids and journal indexes that a restore uses again are stored again'({

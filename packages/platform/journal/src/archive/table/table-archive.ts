@@ -56,8 +56,6 @@ const maxSharedBytes = 2 ** 20
 const maxStatusMs = 5000
 
 export class TableArchive<Item> {
-  /** Why the views could not be created. */
-  viewProblem: Problem | undefined
   readonly #options: TableArchiveOptions<Item>
   readonly #backlog: Backlog<Item>
   readonly #group: ArchiveGroup
@@ -68,6 +66,7 @@ export class TableArchive<Item> {
   #opening: Promise<TableStore<Item>> | undefined
   #store: TableStore<Item> | undefined
   #failure: (Problem & { count: number; retryAtMs: number }) | undefined
+  #viewFailure: (Problem & { count: number; isAway: boolean }) | undefined
   /** The backlog had this end at this time, and has not passed it yet. */
   #mark = { end: 0, atMs: 0 }
   /** When a follower last saw its backlog shrink or empty. */
@@ -100,6 +99,17 @@ export class TableArchive<Item> {
     if (this.#backlog.start >= this.#mark.end || waitedMs < slowMs) return undefined
     const message = `records have waited for more than ${slowMs / 1000} s`
     return { message, since: Math.round(clock.now() - waitedMs) }
+  }
+
+  /**
+   * Why the views cannot be created. Only the leader tries again, so only it knows whether that still
+   * holds. A failed connection is reported by the rules of {@link writeProblem}.
+   */
+  get viewProblem(): Problem | undefined {
+    const { tables, isLeading } = this.#options
+    const failure = this.#viewFailure
+    if (failure === undefined || !isLeading()) return undefined
+    return !failure.isAway || (failure.count > 1 && !tables.isFailing) ? failure : undefined
   }
 
   unwritten(): Item[] {
@@ -301,13 +311,13 @@ export class TableArchive<Item> {
     let pauseMs = removalIntervalMs
     try {
       if (!isOff) await tables.prepare(this.#viewSchema)
-      this.viewProblem = undefined
+      this.#viewFailure = undefined
     } catch (error) {
-      if (hasProblem(error, 'away')) pauseMs = viewRetryMs
-      this.viewProblem = {
-        message: messageOf(error),
-        since: this.viewProblem?.since ?? clock.now(),
-      }
+      const isAway = hasProblem(error, 'away')
+      if (isAway) pauseMs = viewRetryMs
+      const { since = clock.now(), count = 0 } = this.#viewFailure ?? {}
+      const ownCount = tables.isFailing ? 0 : count + 1
+      this.#viewFailure = { message: messageOf(error), since, count: ownCount, isAway }
     }
     const hasMore = (await store?.removeBefore(this.#cutoff(), this.#group)) ?? false
     // All archives are due at the same time, so that one statement reads their heads.
