@@ -65,7 +65,7 @@ export class Process implements SessionOwner {
     this.clock = this.freezer.clock
     this.log = { ...processLogger, info: logLine, warn: logLine }
     this.owner = this.#createOwner()
-    this.selection = new SelectionAuditor(host, name, this.owner.selector.progress)
+    this.selection = new SelectionAuditor(host, name, this.owner.selector)
     void new DatabaseMonitor(this.owner, () => this.log)
   }
 

@@ -12,12 +12,14 @@
  * The first such write is counted, and the operator stops the old primary just before it takes
  * effect. Any other write to an old primary is a violation.
  */
-import type { Progress } from '../../src/core/primary.ts'
 import type { Session } from '../../src/server/database/dialect.ts'
 import { toFailure, type DatabaseFailure, type Problem } from '../../src/server/database/failure.ts'
+import type { ServerSelector } from '../../src/server/database/server-selector.ts'
 import type { NodeHost } from './node-host.ts'
 import type { Server, StorageWrite } from './storage.ts'
 import { journalName, timeoutMs } from './world.ts'
+
+type Selector = Pick<ServerSelector<Session>, 'progress' | 'conflict'>
 
 interface Login {
   readonly host: number
@@ -33,14 +35,14 @@ const promptLoginMs = 200
 export class SelectionAuditor {
   readonly #host: NodeHost
   readonly #name: string
-  readonly #progress: ReadonlyMap<string, Progress>
+  readonly #selector: Selector
   /** By host, the outcome of the last login. */
   readonly #outcomes = new Map<number, Problem | 'primary'>()
-  /** The hosts whose last known role is that of a standby. */
+  /** The hosts that have answered as standbys. If one accepts writes later, it seems promoted. */
   readonly #standbyHosts = new Set<number>()
   /**
-   * The hosts that were no standby when the process chose a server, or that failed a review's login.
-   * A host leaves the set when it answers as a standby.
+   * The hosts that were no standby when the process chose a server, failed a review's login, or were
+   * reported as a second primary. A host leaves the set when it answers as a standby.
    */
   readonly #missedHosts = new Set<number>()
   #isStartingReview = false
@@ -50,10 +52,10 @@ export class SelectionAuditor {
   #unavoidable: Server | undefined
   #newestServerId: string | undefined
 
-  constructor(host: NodeHost, name: string, progress: ReadonlyMap<string, Progress>) {
+  constructor(host: NodeHost, name: string, selector: Selector) {
     this.#host = host
     this.#name = name
-    this.#progress = progress
+    this.#selector = selector
   }
 
   /** Whether the process has had to take an old primary for the current one. */
@@ -75,7 +77,6 @@ export class SelectionAuditor {
       const session = await opening
       if (world.nowMs - startedMs < promptLoginMs) login.serverId = session.serverId
       this.#outcomes.set(host, 'primary')
-      this.#standbyHosts.delete(host)
       return session
     } catch (error) {
       const { problem } = toFailure(error)
@@ -89,11 +90,14 @@ export class SelectionAuditor {
   }
 
   /** `review` must start its logins before it returns. */
-  watchReview(review: () => Promise<void>): Promise<void> {
+  async watchReview(review: () => Promise<void>): Promise<void> {
     this.#isStartingReview = true
     const reviewing = review()
     this.#isStartingReview = false
-    return reviewing
+    await reviewing
+    const { hosts = [], current } = this.#selector.conflict ?? {}
+    for (const name of current === undefined ? [] : hosts)
+      this.#missedHosts.add(this.#host.databaseHosts.names.indexOf(name))
   }
 
   async watchConnect(connect: () => Promise<Session>): Promise<Session> {
@@ -136,7 +140,7 @@ export class SelectionAuditor {
     const server = databaseHosts.oldPrimary!
     const logins = this.#logins.filter(({ host }) => host === databaseHosts.primaryHost)
     const hasMissedPrimary = logins.some(({ serverId }) => serverId !== database.server.id)
-    const { epoch, last } = this.#progress.get(journalName) ?? { epoch: 0, last: 0 }
+    const { epoch, last } = this.#selector.progress.get(journalName) ?? { epoch: 0, last: 0 }
     const lease = server.storage.readLease(0)
     world.note(`${this.#name} connects to ${server.id}`)
     const hasAllSeen = lease.epoch >= epoch && lease.last >= last

@@ -114,11 +114,14 @@ class Life {
 
   #isSettled(): boolean {
     const world = this.#world
-    const { leader } = this.#database.primary.lease
+    const { server, primary } = this.#database
+    const { leader } = primary.lease
     if (world.hasSuccession && this.#isHandoverDue()) return false
     const address = world.hasSuccession ? takeoverAddress : leader
     return (
       [world, ...this.#hosts].every(({ disruptedUntilMs }) => disruptedUntilMs < world.nowMs) &&
+      // A node that was paused during a failover may still wait for the former primary.
+      this.#nodes.every(({ process }) => process.owner.selector.serverId === server.id) &&
       this.#nodes.every(({ isAwake, journal }) => isAwake && journal.leader?.address === address) &&
       this.#nodes.some(({ id, journal }) => id === leader && journal.isCurrent)
     )

@@ -26,7 +26,8 @@ it('all invariants hold, in seeds that reach the hard cases', async () => {
 
 it('a standby that was promoted and replaced unnoticed needs the operator', async () => {
   // In the second seed, it is also down for one login, while no primary answers.
-  for (const seed of [34_919_390, 101_134_682]) {
+  // In the third, it answers as a primary once, while the process waits for the silent former one.
+  for (const seed of [34_919_390, 101_134_682, 65_817_278]) {
     const { explanation, counts } = await simulateSeed(seed)
     assert.equal(explanation, '')
     assert.ok('writes fenced by the operator, only it answered' in counts)
@@ -37,6 +38,12 @@ it('a standby that went away while a process waited for a silent primary needs t
   const { explanation, counts } = await simulateSeed(243_422_622)
   assert.equal(explanation, '')
   assert.ok('restarts by the operator, to use an asynchronous standby' in counts)
+})
+
+it('a takeover is timed only after a paused follower has left a silent primary', async () => {
+  const { explanation, counts } = await simulateSeed(65_817_210)
+  assert.equal(explanation, '')
+  assert.ok(Object.keys(counts).some((name) => name.startsWith('takeovers after a')))
 })
 
 it('a seed can be run again', async () => {
