@@ -44,6 +44,8 @@ export interface MachineOptions {
   readonly backup?: { readonly machine: Machine; readonly recordCount: number }
 }
 
+/** A disk fills up only when a segment is created, so the segments are small. */
+const smallJournal = { segmentBytes: 16_384, maxRecordBytes: 10_000 }
 const diskErrors = ['EIO', 'ENOSPC'].map((code) => Object.assign(new Error(code), { code }))
 
 export class Machine {
@@ -63,6 +65,7 @@ export class Machine {
   readonly #writtenMs: number[] = []
   #auditedIndex = 0
   #fullUntilMs = 0
+  #journalSizes = smallJournal
 
   /** @param options replace the small sizes that the seed would choose. */
   constructor(world: World, options: MachineOptions = {}) {
@@ -79,6 +82,7 @@ export class Machine {
       ...options.limits,
     }
     this.#options = options
+    if (origin) this.#journalSizes = origin.#journalSizes
     this.process = new SimulatedProcess('scheduler', queue)
     const { clock } = this.process
     const startAt = origin?.process.clock.now() ?? night.at - chance.integer(2000, 15_000)
@@ -210,10 +214,11 @@ export class Machine {
     const { source: _, ...machine } = whole
     const { chance } = this.#world
     const ports = { clock: this.process.clock, random: chance.random, onWarning() {} }
-    const sizes = { segmentBytes: 16_384, maxRecordBytes: 10_000 }
+    const sizes = this.#journalSizes
     const journal = createFileJournal({ dir: '/job', files: this.#files, ...sizes, ...ports })
     const append = journal.append.bind(journal)
     journal.append = (record, options) => {
+      if (record.length > this.#journalSizes.maxRecordBytes) this.#enlargeJournal(record.length)
       const index = append(record, options)
       this.#writtenMs[index] = this.#world.nowMs
       if (options?.linger) this.#world.count('lingering records')
@@ -232,6 +237,16 @@ export class Machine {
       verifyCodec: true,
       onFailed: (error) => this.#fail(error),
     })
+  }
+
+  /**
+   * The scheduler sizes its records for the real limit of 8 MiB, so a rare one exceeds the small
+   * limit here. The journal refuses it, and the scheduler restarts with a higher limit.
+   */
+  #enlargeJournal(recordBytes: number): void {
+    this.#journalSizes = { segmentBytes: 4 * recordBytes, maxRecordBytes: 2 * recordBytes }
+    this.#world.count('enlarged journals')
+    this.process.clock.after(0, () => this.crash('kill'))
   }
 
   #audit(journalRecord: JournalRecord, index: number): void {

@@ -23,3 +23,9 @@ it('a pivot that ends after continueAsNew keeps the parent from compensating', a
   assert.equal(explanation, '')
   assert.ok('children with a pivot' in counts && 'runs continued' in counts)
 })
+
+it('continueAsNew carries more unread events than fit a record of the small journal', async () => {
+  const { explanation, counts } = await simulateSeed(234_202_821)
+  assert.equal(explanation, '')
+  assert.ok('enlarged journals' in counts)
+})
