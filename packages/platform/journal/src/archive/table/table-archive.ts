@@ -55,6 +55,11 @@ const maxSharedBytes = 2 ** 20
 /** A list does not wait longer for the status of the archive. */
 const maxStatusMs = 5000
 
+interface Failure extends Problem {
+  /** How many attempts in a row have failed while the database had no incident. */
+  readonly count: number
+}
+
 export class TableArchive<Item> {
   readonly #options: TableArchiveOptions<Item>
   readonly #backlog: Backlog<Item>
@@ -65,8 +70,8 @@ export class TableArchive<Item> {
   #erasures: Erasure[] = []
   #opening: Promise<TableStore<Item>> | undefined
   #store: TableStore<Item> | undefined
-  #failure: (Problem & { count: number; retryAtMs: number }) | undefined
-  #viewFailure: (Problem & { count: number; isAway: boolean }) | undefined
+  #failure: (Failure & { retryAtMs: number }) | undefined
+  #viewFailure: (Failure & { isAway: boolean }) | undefined
   /** The backlog had this end at this time, and has not passed it yet. */
   #mark = { end: 0, atMs: 0 }
   /** When a follower last saw its backlog shrink or empty. */
@@ -208,21 +213,24 @@ export class TableArchive<Item> {
 
   /** Never rejects. One round runs at a time, and the next follows at once if work remains. */
   #run(mustWrite: boolean): Promise<void> {
-    const { clock, tables } = this.#options
     return (this.#running ??= this.#work(mustWrite).then(
       (hasMore) => {
         this.#running = this.#failure = undefined
         if (hasMore && !this.#isClosed) void this.#run(mustWrite)
       },
       (error: unknown) => {
-        const { since = clock.now(), count = 0 } = this.#failure ?? {}
-        const retryAtMs = clock.monotonic() + retryMs
-        // A failure of the whole database would otherwise be reported between its end and the retry.
-        const ownCount = tables.isFailing ? 0 : count + 1
-        this.#failure = { message: messageOf(error), since, count: ownCount, retryAtMs }
+        const retryAtMs = this.#options.clock.monotonic() + retryMs
+        this.#failure = { ...this.#countFailure(error, this.#failure), retryAtMs }
         this.#running = undefined
       },
     ))
+  }
+
+  #countFailure(error: unknown, previous: Failure | undefined): Failure {
+    const { clock, tables } = this.#options
+    const { since = clock.now(), count = 0 } = previous ?? {}
+    // A failure of the whole database would otherwise be reported between its end and the retry.
+    return { message: messageOf(error), since, count: tables.isFailing ? 0 : count + 1 }
   }
 
   /** Does one bounded step of each kind of work. @returns whether more remains. */
@@ -315,9 +323,7 @@ export class TableArchive<Item> {
     } catch (error) {
       const isAway = hasProblem(error, 'away')
       if (isAway) pauseMs = viewRetryMs
-      const { since = clock.now(), count = 0 } = this.#viewFailure ?? {}
-      const ownCount = tables.isFailing ? 0 : count + 1
-      this.#viewFailure = { message: messageOf(error), since, count: ownCount, isAway }
+      this.#viewFailure = { ...this.#countFailure(error, this.#viewFailure), isAway }
     }
     const hasMore = (await store?.removeBefore(this.#cutoff(), this.#group)) ?? false
     // All archives are due at the same time, so that one statement reads their heads.
