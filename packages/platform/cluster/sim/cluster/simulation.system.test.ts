@@ -43,7 +43,8 @@ it('a standby that went away while a process waited for a silent primary needs t
 it('a takeover is timed only after a paused follower has left a silent primary', async () => {
   const { explanation, counts } = await simulateSeed(65_817_210)
   assert.equal(explanation, '')
-  assert.ok(Object.keys(counts).some((name) => name.startsWith('takeovers after a')))
+  for (const wanted of ['pauses', 'old primaries', 'takeovers after a kill within 100 ms'])
+    assert.ok(wanted in counts, wanted)
 })
 
 it('a seed can be run again', async () => {
