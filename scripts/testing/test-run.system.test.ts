@@ -160,9 +160,26 @@ test('the run stops with the reason when a database cannot start', async () => {
   )
 })
 
-test('a process that something keeps alive fails', async () => {
-  const limits = { ...defaultLimits, exitMs: 300 }
-  const [result] = await runWithin(limits, `test('leaks', () => { setInterval(() => {}, 99) })`)
-  assert.deepEqual(countsOf([result!]), [[1, 1, 0]])
-  assert.match(result!.reports[0]!, /did not end within 0\.3 s/)
+test('a process that does not end fails, and the report says what keeps it', async () => {
+  const limits = { ...defaultLimits, exitMs: 8000 }
+  const cases = [
+    ['setInterval(() => {}, 99)', /left open: .*Timeout/],
+    [
+      `process.on('exit', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0))`,
+      /its main thread is blocked/,
+    ],
+    [
+      `const { spawn } = await import('node:child_process')
+       const untilClosed = 'setInterval(() => process.stdout.write("."), 200)'
+       spawn(process.execPath, ['-e', untilClosed], { stdio: 'inherit' }).unref()`,
+      /a process that it started still holds its output/,
+    ],
+  ] as const
+  const check = async ([code, reason]: (typeof cases)[number]) => {
+    const [result] = await runWithin(limits, `test('lingers', async () => { ${code} })`)
+    assert.deepEqual(countsOf([result!]), [[1, 1, 0]])
+    assert.match(result!.reports[0]!, /did not end within 8 s/)
+    assert.match(result!.reports[0]!, reason)
+  }
+  await Promise.all(cases.map(check))
 })

@@ -6,6 +6,7 @@
  */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
 import { rootDirectory, sourceEnvironment } from '../tool.ts'
+import { explainLingering } from './lingering.ts'
 import type { TestMessage } from './reporter.ts'
 
 export interface TestLimits {
@@ -79,7 +80,8 @@ class TestRun {
   #running: FileResult | undefined
   #runningTest = ''
   #watchdog: NodeJS.Timeout | undefined
-  #openResources: readonly string[] = []
+  /** Undefined until the process has reported them after its latest file. */
+  #openResources: readonly string[] | undefined
   readonly #uncaughtReports: string[] = []
   #output = ''
   /** The reason for which the process was killed, if it was. */
@@ -106,7 +108,6 @@ class TestRun {
   }
 
   #receive(message: TestMessage): void {
-    const { exitMs } = this.#limits
     if (message.type === 'open') {
       this.#openResources = message.resources
       return
@@ -128,9 +129,8 @@ class TestRun {
       this.#runningTest = message.path
     } else if (message.type === 'end') {
       this.#end(this.#results.get(message.file)!, message.durationMs)
-      if (this.#ended.size === this.#results.size) {
-        this.#watch(exitMs, `the process did not end within ${exitMs / 1000} s of its last test`)
-      }
+      this.#openResources = undefined
+      if (this.#ended.size === this.#results.size) this.#watchForExit()
     } else if (this.#running !== undefined) {
       if (message.type === 'fail') fail(this.#running, message.report)
       else if (message.type === 'pass') this.#running.passed++
@@ -150,14 +150,22 @@ class TestRun {
 
   #watchForSilence(): void {
     const { silenceMs } = this.#limits
-    this.#watch(silenceMs, `nothing came for ${silenceMs / 1000} s`)
+    this.#watch(silenceMs, () => `nothing came for ${silenceMs / 1000} s`)
   }
 
-  #watch(ms: number, reason: string): void {
+  #watchForExit(): void {
+    const { exitMs } = this.#limits
+    const problem = `the process did not end within ${exitMs / 1000} s of its last test`
+    this.#watch(exitMs, () => `${problem}; ${explainLingering(this.child, this.#openResources)}`)
+  }
+
+  #watch(ms: number, findReason: () => string): void {
     clearTimeout(this.#watchdog)
     this.#watchdog = setTimeout(() => {
-      this.#killedBecause = reason
+      this.#killedBecause = findReason()
       this.child.kill('SIGKILL')
+      // The run would otherwise wait for a child of the process that shares its output.
+      for (const stream of [this.child.stdout!, this.child.stderr!]) stream.destroy()
     }, ms)
   }
 
@@ -172,9 +180,7 @@ class TestRun {
     } else if (last !== undefined && this.#uncaughtReports.length > 0) {
       fail(last, `${last.file}, or a file before it\n    ${this.#uncaughtReports.join('\n    ')}`)
     } else if (last !== undefined && !this.#hasEndedWell(ending)) {
-      const open = this.#openResources.filter((name) => name !== 'PipeWrap').join(', ')
-      const left = open === '' ? '' : `; left open: ${open}`
-      fail(last, `${last.file}, or a file before it\n    ${reason}${left}`)
+      fail(last, `${last.file}, or a file before it\n    ${reason}`)
     }
     const firstFailed = [...this.#ended].find((result) => result.failed > 0)
     if (firstFailed !== undefined && this.#output !== '') {
