@@ -124,21 +124,30 @@ export async function listIncidents(node: RunningApp): Promise<Incident[]> {
   return incidents.filter(({ module }) => module !== 'mq')
 }
 
+/** Retries a failed request, because a node that has lost its lead closes its listeners to rejoin. */
+async function untilIncidents(node: RunningApp, isExpected: (incidents: Incident[]) => boolean) {
+  let incidents: Incident[] | undefined
+  return until(
+    async () => (isExpected((incidents = await listIncidents(node))) ? incidents : null),
+    {
+      what: 'the expected incidents',
+      intervalMs: 200,
+      retriesErrors: true,
+      explain: () => JSON.stringify(incidents),
+    },
+  )
+}
+
 /** Waits for the incident, and checks that it is the only one. */
 export async function untilOnlyIncident(node: RunningApp, kind: string, message: RegExp) {
-  let incidents: Incident[] = []
-  const isFound = async () =>
-    (incidents = await listIncidents(node)).some(
-      (one) => one.kind === kind && message.test(one.message),
-    )
-  await until(isFound, { intervalMs: 200 }).catch(() => assert.fail(JSON.stringify(incidents)))
+  const incidents = await untilIncidents(node, (all) =>
+    all.some((one) => one.kind === kind && message.test(one.message)),
+  )
   assert.equal(incidents.length, 1, JSON.stringify(incidents))
 }
 
 export async function untilNoIncident(node: RunningApp): Promise<void> {
-  let incidents: Incident[] = []
-  const isOver = async () => (incidents = await listIncidents(node)).length === 0
-  await until(isOver, { intervalMs: 200 }).catch(() => assert.fail(JSON.stringify(incidents)))
+  await untilIncidents(node, (all) => all.length === 0)
 }
 
 export async function readMetric(node: RunningApp, name: string): Promise<number> {
