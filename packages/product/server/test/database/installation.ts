@@ -124,16 +124,30 @@ export async function listIncidents(node: RunningApp): Promise<Incident[]> {
   return incidents.filter(({ module }) => module !== 'mq')
 }
 
-/** Retries a failed request, because a node that has lost its lead closes its listeners to rejoin. */
+/** A node that has lost its lead closes its listeners to rejoin. Any other error fails the test. */
+async function listIncidentsIfListening(node: RunningApp): Promise<Incident[] | undefined> {
+  try {
+    return await listIncidents(node)
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'ECONNREFUSED' || code === 'ECONNRESET') return undefined
+    const hasListener = node.listeners.some(({ name }) => name === 'http')
+    if (hasListener || error instanceof assert.AssertionError) throw error
+    return undefined
+  }
+}
+
 async function untilIncidents(node: RunningApp, isExpected: (incidents: Incident[]) => boolean) {
   let incidents: Incident[] | undefined
   return until(
-    async () => (isExpected((incidents = await listIncidents(node))) ? incidents : null),
+    async () => {
+      incidents = await listIncidentsIfListening(node)
+      return incidents !== undefined && isExpected(incidents) ? incidents : null
+    },
     {
       what: 'the expected incidents',
       intervalMs: 200,
-      retriesErrors: true,
-      explain: () => JSON.stringify(incidents),
+      explain: () => JSON.stringify(incidents ?? 'the node does not listen'),
     },
   )
 }
