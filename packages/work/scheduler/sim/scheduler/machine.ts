@@ -46,6 +46,7 @@ export interface MachineOptions {
 
 /** A disk fills up only when a segment is created, so the segments are small. */
 const smallJournal = { segmentBytes: 16_384, maxRecordBytes: 10_000 }
+const realMaxRecordBytes = 8 * 2 ** 20
 const diskErrors = ['EIO', 'ENOSPC'].map((code) => Object.assign(new Error(code), { code }))
 
 export class Machine {
@@ -244,7 +245,13 @@ export class Machine {
    * limit here. The journal refuses it, and the scheduler restarts with a higher limit.
    */
   #enlargeJournal(recordBytes: number): void {
-    this.#journalSizes = { segmentBytes: 4 * recordBytes, maxRecordBytes: 2 * recordBytes }
+    this.#world.check(
+      recordBytes <= realMaxRecordBytes,
+      'each record fits a real journal',
+      `one has ${recordBytes} bytes`,
+    )
+    const maxRecordBytes = Math.min(2 * recordBytes, realMaxRecordBytes)
+    this.#journalSizes = { segmentBytes: 2 * maxRecordBytes, maxRecordBytes }
     this.#world.count('enlarged journals')
     this.process.clock.after(0, () => this.crash('kill'))
   }
