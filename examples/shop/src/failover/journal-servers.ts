@@ -68,15 +68,23 @@ export async function readWrites(server: DatabaseServer): Promise<Writes> {
   }
 }
 
+/** The nodes create some tables and views only when they need them. Until then, those are empty. */
 export async function readStored(server: DatabaseServer): Promise<Stored> {
+  const relations = await query(server, "SELECT relname FROM pg_class WHERE relname ~ '^settee_'")
+  const existing = new Set(relations.map(({ relname }) => relname))
+  const countOf = (view: string): string =>
+    existing.has(view) ? `(SELECT count(*) FROM ${view})` : '0'
+  const evicted = existing.has('settee_row')
+    ? `ARRAY(SELECT DISTINCT cluster || ' ' || owner FROM settee_row
+        WHERE position('voucher-' IN bytes) > 0)`
+    : 'ARRAY[]::text[]'
   const [row] = await query(
     server,
-    `SELECT ARRAY(SELECT DISTINCT cluster || ' ' || owner FROM settee_row
-        WHERE position('voucher-' IN bytes) > 0) AS evicted,
+    `SELECT ${evicted} AS evicted,
       json_build_object(
-        'transactions', (SELECT count(*) FROM settee_transactions),
-        'sagas', (SELECT count(*) FROM settee_sagas),
-        'workflows', (SELECT count(*) FROM settee_workflows)) AS archived,
+        'transactions', ${countOf('settee_transactions')},
+        'sagas', ${countOf('settee_sagas')},
+        'workflows', ${countOf('settee_workflows')}) AS archived,
       (SELECT json_object_agg(cluster, json_build_object(
         'batch', (SELECT COALESCE(max(number), 0) FROM settee_batch WHERE cluster = l.cluster),
         'checkpoint', COALESCE(NULLIF(checkpoint, '')::json -> 'number', '0')))
