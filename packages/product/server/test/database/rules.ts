@@ -96,8 +96,13 @@ export function testTooFewConnections(url: string): void {
       `SELECT ${url.startsWith('mysql') ? 'id' : 'pid AS id'} FROM ${site.sessions}`,
     )) as { id: number }[]
     // A node logs in only when its connections do not suffice, so it keeps few and gets more work.
-    for (const { id } of sessions.slice(3))
-      await site.sql(url.startsWith('mysql') ? `KILL ${id}` : `SELECT pg_terminate_backend(${id})`)
+    for (const { id } of sessions.slice(3)) {
+      const text = url.startsWith('mysql') ? `KILL ${id}` : `SELECT pg_terminate_backend(${id})`
+      // A listed session may have ended since. PostgreSQL then only warns, but MySQL fails.
+      await site.sql(text).catch((error: { code?: string }) => {
+        if (error.code !== 'ER_NO_SUCH_THREAD') throw error
+      })
+    }
     await until(
       async () => {
         await site.work(40)
