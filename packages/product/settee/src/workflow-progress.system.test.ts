@@ -26,12 +26,16 @@ describe('the progress of a step', () => {
 
   /** Starts the workflow on a worker whose saves the test counts, and whose old node it can add. */
   async function startObserved(t: TestContext, workflow: Workflow<void>, refusal = '') {
-    const observed = { saveCount: 0, refusal }
+    const observed = { saveCount: 0, refusal, repeats: [] }
     const module = orchestrateWith(workflow, ({ link }) => ({
       link: {
         read: link.read.bind(link),
         listen: link.listen.bind(link),
-        append: (...args) => (observed.saveCount++, link.append(...args)),
+        append(...args) {
+          observed.saveCount++
+          observed.repeats.push(() => link.append(...args))
+          return link.append(...args)
+        },
         readSummary: async (token) =>
           observed.refusal ? { summary: '', refusal } : link.readSummary(token),
       },
@@ -76,6 +80,22 @@ describe('the progress of a step', () => {
     await shows(workflow, { 'copy#1': 1000 })
     assert.deepEqual(await fixture.entriesOf(workflow), entries)
     assert.ok(observed.saveCount <= saveCount + 2)
+  })
+
+  it('does not go back when earlier saves arrive again', async (t) => {
+    let report!: (page: number) => void
+    const workflow = defineWorkflow('repeated', (flow) =>
+      flow.step('copy', (step) => step.progress ?? ((report = step.report)(1), hang())),
+    )
+    const { repeats } = await startObserved(t, workflow)
+    for (const page of [1, 2]) {
+      await shows(workflow, { 'copy#1': page })
+      report(page + 1)
+    }
+    await shows(workflow, { 'copy#1': 3 })
+    for (const repeat of repeats.toReversed()) await repeat()
+    await crash(workflow)
+    assert.equal(await fixture.result(workflow), 3)
   })
 
   it('survives graceful stops, which look like no cancellation and use no attempt', async (t) => {

@@ -1,6 +1,7 @@
 /** Applies a checkpoint of a long history, with its effects. */
 import { marksEnd, lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
 import { readRunHead, readRunTrace } from '../protocol/runs.ts'
+import { isEarlierSummary } from '../protocol/summary-revision.ts'
 import { callName } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { endFiringIfDone, updateHistory } from './firings.ts'
@@ -72,7 +73,9 @@ function addEntries(state: State, firing: LongFiring, newEntries: readonly strin
 
 function storeProgress(state: State, firing: LongFiring, content: Content<'append'>): void {
   const { memory } = firing
-  const { wakeAt, trouble, summary = memory.summary, result = memory.result } = content
+  const { wakeAt, trouble, summary: sent = memory.summary, result = memory.result } = content
+  // A delayed repeat can have all the entries of a later checkpoint, which has added none.
+  const summary = isEarlierSummary(sent, memory.summary) ? memory.summary : sent
   const seen = Math.min(content.seen, signalCountOf(memory))
   updateHistory(state, firing, { seen, wakeAt, trouble, summary, result })
   // The work has not ended while a signal is unseen.

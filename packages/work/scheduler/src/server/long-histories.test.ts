@@ -77,6 +77,27 @@ it('effects apply once, also if an append is repeated with more entries and effe
   await assert.rejects(long.append('a', { ...first, entries: [] }), codes('BAD_OPTION'))
 })
 
+it('a delayed repeat does not replace the summary of a later checkpoint without entries', async () => {
+  const long = await LongCluster.start()
+  await long.launch('a')
+  const summaryOf = (token, count) => JSON.stringify({ revision: [token, count], page: count })
+  const first = { from: 0, entries: ['1'], summary: summaryOf(7, 1) }
+  const reportOf = (count, token = 7) => ({
+    from: 1,
+    entries: [],
+    summary: summaryOf(token, count),
+  })
+  for (const checkpoint of [first, reportOf(9), reportOf(10)]) await long.append('a', checkpoint)
+  await long.checkRecovery()
+  for (const repeat of [first, reportOf(9)]) {
+    await long.append('a', repeat)
+    assert.equal(long.firingOf('a').memory!.summary, summaryOf(7, 10))
+  }
+  // The next attempt counts from the start.
+  await long.append('a', reportOf(1, 8))
+  assert.equal(long.firingOf('a').memory!.summary, summaryOf(8, 1))
+})
+
 it('an effect that cannot apply gets a reply that says why', async () => {
   const long = await LongCluster.start({ maxOpen: 12 })
   for (const id of ['ended', 'a']) await long.launch(id)

@@ -4,6 +4,7 @@
  * must not change.
  */
 import type { Report } from '@settee/durable/internal/core'
+import type { SummaryRevision } from '@settee/scheduler/internal/long-history'
 import { readRecord, writeRecord, type FinalStatus, type OperationKind } from './entries.ts'
 import type { StoredProgress } from './progress.ts'
 
@@ -24,6 +25,8 @@ export interface OpenOperation {
 }
 
 export interface Summary {
+  /** Written with `progress`. It must be the first member, where the scheduler reads it. */
+  readonly revision?: SummaryRevision
   readonly status: 'running' | FinalStatus
   readonly stepCount: number
   /** The oldest ten open operations, or fewer if their names are long. */

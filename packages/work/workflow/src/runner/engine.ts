@@ -48,6 +48,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   readonly #steps: StepCalls
   readonly #afterSave: (() => void)[] = []
   #claims: StepClaims | undefined
+  #summaryCount = 0
 
   constructor(
     options: EngineOptions,
@@ -120,8 +121,9 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     if (summary === undefined || !history.features.includes('progress'))
       return summary && encodeSummary(summary, maxSummaryLength)
     const progress = listProgress(history, [...running, ...summary.open.map(({ key }) => key)])
+    const revision = [this.#channel.attempt.start.token, ++this.#summaryCount] as const
     return encodeSummary(
-      { ...summary, progress },
+      { revision, ...summary, progress },
       maxSummaryLength + JSON.stringify(progress).length,
     )
   }
