@@ -40,10 +40,12 @@ async function openClient(t: TestContext, port: number, answersPushes: boolean) 
   await once(socket, 'connect')
   t.after(() => socket.destroy())
   const pushes: SofaMessages['ReceivedData'][] = []
+  const configGroups: unknown[] = []
   let peer!: BoltPeer
   const onRequest = (frame: BoltFrame): void => {
     if (sofaMessageNameOf(frame) === 'ReceivedData')
       pushes.push(readSofaMessage('ReceivedData', frame))
+    else configGroups.push(readSofaMessage('ReceivedConfigData', frame).group)
     if (answersPushes) peer.answer(createSofaAnswer(frame, 'Result', { success: true }))
   }
   const options = { clock: systemClock, wheel: new TimerWheel({ clock: systemClock }), onRequest }
@@ -55,6 +57,7 @@ async function openClient(t: TestContext, port: number, answersPushes: boolean) 
     socket,
     peer,
     pushes,
+    configGroups,
     send,
     publish: (urls: string[], fields = {}) =>
       send('PublisherRegister', { dataList: urls.map((data) => ({ data })), ...fields }),
@@ -133,6 +136,27 @@ test('the second of two close pushes is repeated once, and a single push is not'
     await client.nextPush()
   }
   assert.deepEqual([await advance(), await advance()], [[['b']], []])
+})
+
+test("SOFARPC's configurator gets its push at least a second after the list, and others at once", async (t) => {
+  const { open, clock } = await start(t)
+  const [client, leaving] = [await open(), await open()]
+  const advance = async (ms: number): Promise<unknown[]> => {
+    clock.advance(ms)
+    await client.sync()
+    return client.configGroups.splice(0)
+  }
+  // The worst case: the registry's next tick is about to come.
+  clock.advance(999)
+  await client.send('SubscriberRegister', { group: 'SOFA' })
+  for (const group of ['SOFA.CONFIG', 'other']) await client.send('ConfiguratorRegister', { group })
+  await leaving.send('ConfiguratorRegister', { group: 'SOFA.CONFIG' })
+  leaving.socket.destroy()
+  await client.nextPush()
+  assert.deepEqual(
+    [await advance(1000), await advance(1000), await advance(5000)],
+    [['other'], ['SOFA.CONFIG'], []],
+  )
 })
 
 test('only SOFARPC is spared the entries that it cannot use', async (t) => {

@@ -33,9 +33,13 @@ export interface SofaConnectionOptions {
 const scopes = new Set(['zone', 'dataCenter', 'global'])
 /** A closed connection keeps its publications for one to two seconds. */
 const reconnectTicks = 2
+/** The group in which each consumer of SOFARPC registers a configurator, beside its subscriber. */
+const sofaRpcConfigGroup = 'SOFA.CONFIG'
+/** Such a configurator gets its push after one to two seconds. */
+const sofaRpcConfigTicks = 2
 /** The longest id or name, in UTF-16 units. */
 const maxNameLength = 1024
-/** Above this number of unanswered pushes, a new configurator must retry. */
+/** Above this number of delayed or unanswered pushes, a new configurator must retry. */
 const maxPendingConfigs = 1000
 /** The client repeats a failed request twice a second, so each warning is logged only once. */
 const maxWarnings = 10
@@ -75,13 +79,17 @@ export class SofaConnection {
    * to half a second to reconnect, and its providers must not disappear in that time.
    */
   close(): void {
-    const { session, tickListeners } = this.#options
     for (const unsubscribe of this.#subscriptions.values()) unsubscribe()
-    let remainingTicks = reconnectTicks
+    this.#afterTicks(reconnectTicks, () => this.#options.session.close())
+  }
+
+  #afterTicks(count: number, run: () => void): void {
+    const { tickListeners } = this.#options
+    let remainingTicks = count
     tickListeners.add(function onTick() {
       if (--remainingTicks > 0) return
       tickListeners.delete(onTick)
-      session.close()
+      run()
     })
   }
 
@@ -144,18 +152,27 @@ export class SofaConnection {
     })
   }
 
-  /** Settee has no data for configurators, but their `peekData()` throws until the first push. */
+  /**
+   * Settee has no data for configurators, but their `peekData()` throws until the first push.
+   *
+   * SOFARPC applies its list again at that push, in another thread. If the first thread is just
+   * connecting to a provider, the second can drop the connection, and SOFARPC never opens it again.
+   * So that push must not arrive together with the first list. SOFARPC does not wait for it.
+   */
   #configure(register: SofaRegister): void {
     if (register.eventType === 'UNREGISTER') return
     if (this.#pendingConfigCount >= maxPendingConfigs) {
-      const message = `the client has not answered ${maxPendingConfigs} pushes to configurators`
+      const message = `${maxPendingConfigs} pushes to the client's configurators are pending`
       throw registryError('SETTEE_REGISTRY_LIMIT', message)
     }
     this.#pendingConfigCount++
-    const push = { ...namesOf(register), configuratorRegistIds: [register.registId], version: 0n }
-    void callSofa(this.#options.peer, 'ReceivedConfigData', push, pushTimeoutMs)
-      .catch(this.#options.log.debug)
-      .finally(() => this.#pendingConfigCount--)
+    const data = { ...namesOf(register), configuratorRegistIds: [register.registId], version: 0n }
+    const push = (): void =>
+      void callSofa(this.#options.peer, 'ReceivedConfigData', data, pushTimeoutMs)
+        .catch(this.#options.log.debug)
+        .finally(() => this.#pendingConfigCount--)
+    if (data.group === sofaRpcConfigGroup) this.#afterTicks(sofaRpcConfigTicks, push)
+    else push()
   }
 
   #readTimestamp({ timestamp }: SofaRegister): bigint {
