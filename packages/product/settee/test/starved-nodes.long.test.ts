@@ -148,6 +148,8 @@ for (const kind of ['PostgreSQL', 'Raft']) {
     const journal =
       kind === 'Raft' ? await createRaftUrl(names) : `${database.url}?cluster=${randomUUID()}`
     const flags = [`--journal=${journal}`, '--observe.traces=false', '--cluster.lease=10s']
+    // A follower that stalls on a busy machine must stay in sync.
+    flags.push('--mq.replica-timeout=60s')
     if (kind !== 'Raft') flags.push('--cluster.accept-risks=unflushed,asynchronous')
     const nodes: Server[] = []
     for (const name of names) nodes.push(await startServer(t, ...flags, `--cluster.name=${name}`))
@@ -163,6 +165,11 @@ for (const kind of ['PostgreSQL', 'Raft']) {
       return undefined
     })
     const survivor = nodes.find((node) => node !== leader)!
+    // If the leader has the only replica that is in sync, the queue waits for its return.
+    await until(async () => {
+      const replicas = await get<{ state: string }[]>(leader, 'mq/replicas')
+      return replicas.filter(({ state }) => state === 'complete').length === nodes.length
+    })
 
     const acknowledged: string[] = []
     let count = 0
@@ -187,9 +194,13 @@ for (const kind of ['PostgreSQL', 'Raft']) {
     const committed: string[] = []
     for (const xid of xids) if ((await tx.status(xid)).status === 'committed') committed.push(xid)
     assert.deepEqual(new Set(acknowledged).difference(new Set(committed)), new Set())
-    await until(() =>
-      committed.every((xid) => handled.messages.has(xid) && handled.jobs.includes(xid)),
-    )
+    const listMissing = (): string[] => [
+      ...committed.filter((xid) => !handled.messages.has(xid)).map((xid) => `message ${xid}`),
+      ...committed.filter((xid) => !handled.jobs.includes(xid)).map((xid) => `job ${xid}`),
+    ]
+    await until(() => listMissing().length === 0, {
+      explain: () => [listMissing().join(), ...nodes.map(({ output }) => output)].join('\n'),
+    })
     assert.deepEqual(handled.messages, new Set(committed))
     assert.deepEqual(handled.jobs.toSorted(), committed.toSorted())
     const { messageTotal } = await get<{ messageTotal: number }>(survivor, 'mq/topics/paid')
