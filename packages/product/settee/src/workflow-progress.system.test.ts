@@ -24,15 +24,14 @@ describe('the progress of a step', () => {
       return 'progress' in status && isDeepStrictEqual(status.progress, progress)
     })
 
-  /** Starts the workflow on a worker whose saves the test counts, and whose old node it can add. */
+  /** Starts the workflow on a worker whose saves the test can repeat, and whose old node it can add. */
   async function startObserved(t: TestContext, workflow: Workflow<void>, refusal = '') {
-    const observed = { saveCount: 0, refusal, repeats: [] }
+    const observed = { refusal, repeats: [] }
     const module = orchestrateWith(workflow, ({ link }) => ({
       link: {
         read: link.read.bind(link),
         listen: link.listen.bind(link),
         append(...args) {
-          observed.saveCount++
           observed.repeats.push(() => link.append(...args))
           return link.append(...args)
         },
@@ -72,14 +71,14 @@ describe('the progress of a step', () => {
     const workflow = defineWorkflow('frequent', (flow) =>
       flow.step('copy', (step) => ((report = step.report)(0), hang())),
     )
-    const observed = await startObserved(t, workflow)
+    const { repeats } = await startObserved(t, workflow)
     await shows(workflow, { 'copy#1': 0 })
-    const [entries, { saveCount }] = [await fixture.entriesOf(workflow), observed]
+    const [entries, saveCount] = [await fixture.entriesOf(workflow), repeats.length]
     for (let page = 1; page <= 1000; page++)
       await new Promise(setImmediate).then(() => report(page))
     await shows(workflow, { 'copy#1': 1000 })
     assert.deepEqual(await fixture.entriesOf(workflow), entries)
-    assert.ok(observed.saveCount <= saveCount + 2)
+    assert.ok(repeats.length <= saveCount + 2)
   })
 
   it('does not go back when earlier saves arrive again', async (t) => {

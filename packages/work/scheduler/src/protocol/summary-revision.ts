@@ -1,7 +1,8 @@
 /**
  * The number of entries orders the checkpoints of an attempt, except those that add no entry. If
  * their order matters, the summary is a JSON object whose first member is `revision`. Release 0.3.0
- * ignores it, so a worker may write it only if no node is older than 0.4.0. @format
+ * ignores it and would store another summary than a later release, so a worker may write it only if
+ * no node is older than 0.4.0. @format
  */
 
 /** The token of the attempt, and a number that grows with each of its summaries. */
@@ -12,6 +13,7 @@ const revisionPattern = /^\{"revision":\[(\d+),(\d+)\]/
 /** Whether the same attempt has written `summary` before `stored`. */
 export function isEarlierSummary(summary: string, stored: string): boolean {
   const one = revisionPattern.exec(summary)
-  const other = one && revisionPattern.exec(stored)
-  return other !== null && one![1] === other[1] && Number(one![2]) < Number(other[2])
+  if (one === null) return false
+  const other = revisionPattern.exec(stored)
+  return other !== null && one[1] === other[1] && Number(one[2]) < Number(other[2])
 }
