@@ -1,5 +1,5 @@
-# Run in the repository root: docker build -f deploy/Dockerfile -t settee:0.4.0 .
-# The image of the runtime: docker build -f deploy/Dockerfile --target runtime -t settee-runtime:0.4.0 .
+# Run in the repository root: docker build -f deploy/Dockerfile -t settee:0.5.0 .
+# The image of the runtime: docker build -f deploy/Dockerfile --target runtime -t settee-runtime:0.5.0 .
 ARG BASE=node:26-slim
 
 # Only a change of these files repeats the installation below.

@@ -6,4 +6,4 @@ namespace: settee
 resources: [nodes.yaml, network.yaml]
 images:
   # Set newName and newTag to the image that you have pushed.
-  - { name: settee, newName: registry.example.com/settee, newTag: 0.4.0 }
+  - { name: settee, newName: registry.example.com/settee, newTag: 0.5.0 }

@@ -9,5 +9,5 @@ configMapGenerator:
   - { name: orders-resources, files: [statestore.yaml, lockstore.yaml, pubsub.yaml] }
 images:
   # Set newName and newTag to the images that you have pushed.
-  - { name: settee-runtime, newName: registry.example.com/settee-runtime, newTag: 0.4.0 }
+  - { name: settee-runtime, newName: registry.example.com/settee-runtime, newTag: 0.5.0 }
   - { name: orders, newName: registry.example.com/orders, newTag: 1.0.0 }

@@ -1,6 +1,6 @@
-# Build deploy/Dockerfile first, then run: docker build -t settee-sidecar:0.4.0 deploy/sidecar
+# Build deploy/Dockerfile first, then run: docker build -t settee-sidecar:0.5.0 deploy/sidecar
 ARG BASE=node:26-slim
-ARG SETTEE=settee:0.4.0
+ARG SETTEE=settee:0.5.0
 
 FROM $SETTEE AS settee
 

@@ -8,5 +8,5 @@ configMapGenerator:
   - { name: orders-mesh, files: [mesh.yaml], options: { disableNameSuffixHash: true } }
 images:
   # Set newName and newTag to the images that you have pushed.
-  - { name: settee-sidecar, newName: registry.example.com/settee-sidecar, newTag: 0.4.0 }
+  - { name: settee-sidecar, newName: registry.example.com/settee-sidecar, newTag: 0.5.0 }
   - { name: orders, newName: registry.example.com/orders, newTag: 1.0.0 }
