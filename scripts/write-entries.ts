@@ -1,7 +1,6 @@
 /**
- * `npm run entries`: after a change to the entry points or dependencies of a package, or to
- * scripts/pack/deprecated-entries.yaml, updates the manifests of `settee` and of the root, and
- * generates the files that only re-export.
+ * `npm run entries`: after a change to the entry points or dependencies of a package, updates the
+ * manifests of `settee` and of the root, and generates the files that only re-export.
  */
 import './answer-help.ts'
 import { writeFileSync } from 'node:fs'

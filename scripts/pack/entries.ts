@@ -1,8 +1,7 @@
 /**
  * Derives two manifests from those of the other packages:
  *
- * - `settee` exports `settee/NAME` for each `@settee/NAME` that is not internal, and for its own
- *   rows in the table of deprecated entry points.
+ * - `settee` exports `settee/NAME` for each `@settee/NAME` that is not internal.
  * - The root, which is packed as the single package, has the third-party dependencies of all
  *   packages. A database driver is an optional peer there.
  *
@@ -16,7 +15,7 @@ import {
   type Repository,
   type Workspace,
 } from '../tidy/repository.ts'
-import { deriveEntryFiles, readDeprecatedEntries } from './entry-files.ts'
+import { deriveEntryFiles } from './entry-files.ts'
 import { builtEntriesOf, packagesOf } from './packages.ts'
 
 const ownManifest = 'packages/product/settee/package.json'
@@ -27,11 +26,9 @@ type Ranges = Record<string, string>
 export function deriveManifests(repository: Repository): Map<string, string> {
   const packages = packagesOf(repository)
   const scoped = packages.filter(({ manifest }) => manifest.name !== 'settee')
-  const specifiers = [
-    ...scoped.flatMap(builtEntriesOf).flatMap(([name]) => (isInternalEntry(name) ? [] : name)),
-    ...[...readDeprecatedEntries(repository).keys()].filter((name) => name.startsWith('settee/')),
-  ]
-  const names = specifiers.map((specifier) => specifier.replace(/^@?settee\//, ''))
+  const names = scoped
+    .flatMap(builtEntriesOf)
+    .flatMap(([name]) => (isInternalEntry(name) ? [] : name.replace('@settee/', '')))
   const read = (path: string): Manifest => JSON.parse(repository.read(path)!) as Manifest
   return new Map([
     [ownManifest, manifestText(withEntries(read(ownManifest), scoped, names))],
