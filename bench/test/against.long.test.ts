@@ -1,4 +1,3 @@
-// covers: bench
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: interop drivers
 /**
  * Both ends of each driver's range on real databases, and the refusal of the releases beyond them.
  * Each release is another copy than the one that resolves from Settee, as an application's may be.

@@ -1,4 +1,3 @@
-// covers: interop drivers
 import { eq, sql } from 'drizzle-orm'
 import {
   decimal,

@@ -1,4 +1,3 @@
-// covers: interop drivers
 import knex, { type Knex } from 'knex'
 import { testOrm, type OpenOrm } from './scenario.ts'
 

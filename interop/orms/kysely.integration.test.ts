@@ -1,4 +1,3 @@
-// covers: interop drivers
 import { Kysely, MysqlDialect, PostgresDialect, sql, type Generated } from 'kysely'
 import { testOrm, type OpenOrm } from './scenario.ts'
 

@@ -1,4 +1,3 @@
-// covers: interop drivers
 import { EntitySchema } from '@mikro-orm/core'
 import { MikroORM as MariadbOrm } from '@mikro-orm/mariadb'
 import { MikroORM as PostgresOrm } from '@mikro-orm/postgresql'

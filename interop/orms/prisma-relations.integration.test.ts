@@ -1,4 +1,3 @@
-// covers: interop at
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { atPrisma } from '@settee/at/orm'

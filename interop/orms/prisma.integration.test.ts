@@ -1,4 +1,3 @@
-// covers: interop drivers
 /** Prisma 7 with its driver adapters. */
 import { PrismaMariaDb } from '@prisma/adapter-mariadb'
 import { PrismaPg } from '@prisma/adapter-pg'

@@ -1,4 +1,3 @@
-// covers: interop drivers at xa
 /** Sequelize's `findOrCreate` behaves as it does without Settee, and a rollback undoes it. */
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: interop drivers
 import { DataTypes, Sequelize, type Options } from 'sequelize'
 import { testOrm, type OpenOrm } from './scenario.ts'
 

@@ -1,4 +1,3 @@
-// covers: interop cluster
 /** What migration tools do to Settee's schema. docs/embedded/shared-database.md has the results. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -1,4 +1,3 @@
-// covers: interop drivers
 import { DataSource, EntitySchema } from 'typeorm'
 import { typeormTables } from '@settee/at/orm'
 import { allTables, testTables, urlOf } from './tables.ts'

@@ -1,4 +1,3 @@
-// covers: interop drivers
 import { DataSource, EntitySchema, type DataSourceOptions, type EntityManager } from 'typeorm'
 import type { BusyOrm } from './busy-row.ts'
 import { testOrm, type OpenOrm } from './scenario.ts'

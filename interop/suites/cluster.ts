@@ -1,4 +1,3 @@
-// covers: cluster java/seata-client
 /** `npm run interop -- cluster [--all]`: Seata's Java clients against two nodes on PostgreSQL. */
 import type { Suite } from '@settee/interop/suite'
 

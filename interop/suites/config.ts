@@ -1,4 +1,3 @@
-// covers: config nacos java/nacos-client
 /** `npm run interop -- config`: tests Nacos clients against the control plane. */
 import type { Suite } from '@settee/interop/suite'
 

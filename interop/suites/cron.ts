@@ -1,4 +1,3 @@
-// covers: java/quartz
 /** `npm run interop -- cron`: our next times against those of Quartz, croner and cron-parser. */
 import type { Suite } from '@settee/interop/suite'
 

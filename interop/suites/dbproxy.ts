@@ -1,4 +1,3 @@
-// covers: dbproxy java/jdbc
 /**
  * `npm run interop -- dbproxy`: runs real drivers, ORMs and dump programs through the sharding
  * proxy, on PostgreSQL and MySQL. Each must get the same results on one database and on three

@@ -1,4 +1,3 @@
-// covers: gateway
 /** `npm run interop -- gateway`: two sites in network namespaces, with Java at one of them. */
 import type { Suite } from '@settee/interop/suite'
 

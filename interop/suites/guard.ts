@@ -1,4 +1,3 @@
-// covers: guard java/sentinel-dashboard
 /** `npm run interop -- guard`: tests an application against the original Sentinel dashboard. */
 import type { Suite } from '@settee/interop/suite'
 

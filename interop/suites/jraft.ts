@@ -1,4 +1,3 @@
-// covers: jraft java/jraft
 /** `npm run interop -- jraft`: the commands, the learner and its backup, against real JRaft nodes. */
 import type { Suite } from '@settee/interop/suite'
 

@@ -1,4 +1,3 @@
-// covers: mesh http1 wasm
 /** `npm run interop -- mesh`: real peers through sidecars, and upgrades of real processes. */
 import type { Suite } from '@settee/interop/suite'
 

@@ -1,4 +1,3 @@
-// covers: mq java/rocketmq-client
 /** `npm run interop -- mq`: the clients of RocketMQ against the embedded queue. */
 import type { Suite } from '@settee/interop/suite'
 

@@ -1,4 +1,3 @@
-// covers: mq java/rocketmq-tools java/rocketmq-remoting java/shared
 /** `npm run interop -- mqadmin`: RocketMQ's admin tool against Settee and against RocketMQ. */
 import type { Suite } from '@settee/interop/suite'
 

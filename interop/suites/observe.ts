@@ -1,4 +1,3 @@
-// covers: observe java/tracers java/zipkin-server
 /** `npm run interop -- observe`: exchanges traces with third-party tracers and collectors. */
 import type { Suite } from '@settee/interop/suite'
 

@@ -1,4 +1,3 @@
-// covers: registry discovery java/shared java/sofa-registry java/zookeeper
 /** `npm run interop -- registry`: real clients against the registry, and Settee in real registries. */
 import type { Suite } from '@settee/interop/suite'
 

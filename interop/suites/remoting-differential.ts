@@ -1,4 +1,3 @@
-// covers: mq java/rocketmq-server
 /** `npm run interop -- remoting-differential`: generated client traffic, to Settee and to RocketMQ. */
 import type { Suite } from '@settee/interop/suite'
 

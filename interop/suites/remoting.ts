@@ -1,4 +1,3 @@
-// covers: mq java/rocketmq-remoting java/shared
 /** `npm run interop -- remoting`: RocketMQ's remoting clients against Settee and against RocketMQ. */
 import type { Suite } from '@settee/interop/suite'
 

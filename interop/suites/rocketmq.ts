@@ -1,4 +1,3 @@
-// covers: mq java/rocketmq-server
 /** `npm run interop -- rocketmq`: applications of Settee on the original RocketMQ. */
 import type { Suite } from '@settee/interop/suite'
 

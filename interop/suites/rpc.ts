@@ -1,4 +1,3 @@
-// covers: rpc bolt dubbo grpc hessian protobuf java/dubbo java/hessian java/libraries java/shared java/sofarpc java/transactions
 /** `npm run interop -- rpc`: calls in both directions with SOFARPC, Dubbo and gRPC. */
 import type { Suite } from '@settee/interop/suite'
 

@@ -1,4 +1,3 @@
-// covers: runtime java/dapr-sdk java/dapr-workflows
 /** `npm run interop -- runtime`: the unchanged SDKs of Dapr and Layotto pass one list of scenarios. */
 import type { Suite } from '@settee/interop/suite'
 

@@ -1,4 +1,3 @@
-// covers: saga java/seata-saga
 /**
  * `npm run interop -- saga`: runs the same state machines and faults in Seata's engine and in
  * Settee.

@@ -1,4 +1,3 @@
-// covers: scheduler java/xxl-job-core
 /** `npm run interop -- scheduler`: executors of XXL-Job under our scheduler, and our worker under its clients. */
 import type { Suite } from '@settee/interop/suite'
 

@@ -1,4 +1,3 @@
-// covers: tx java/seata-client java/seata-propagation java/seata-server
 /** `npm run interop -- seata`: the coordinator and its client against the original Seata. */
 import type { Suite } from '@settee/interop/suite'
 

@@ -1,4 +1,3 @@
-// covers: nacos registry tx mq java/spring
 /** `npm run interop -- spring`: a Spring Cloud Alibaba application shares purchases with TypeScript. */
 import type { Suite } from '@settee/interop/suite'
 

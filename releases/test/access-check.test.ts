@@ -1,4 +1,3 @@
-// covers: access rpc http mesh registry config mq scheduler state tx kv
 /** Compares `settee access check` with what the listeners do, under generated rule files. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: releases access
 /** Access rules with denials and new sections, beside providers, sidecars and nodes of release 0.2.0. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: releases
 /** The audit of the rolling upgrade reports each kind of fault. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

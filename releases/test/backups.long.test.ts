@@ -1,4 +1,3 @@
-// covers: releases server
 /** A backup that a release has taken restores whole in today's code. */
 import { test } from 'node:test'
 import { checkBackup } from '../src/data/check-fixture.ts'

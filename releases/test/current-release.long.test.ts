@@ -1,4 +1,3 @@
-// covers: releases
 /**
  * The snapshot of the current version; the system tests take it over when the version is raised.
  * A file that it does not have yet is written for the test, which shows that its writer still works.

@@ -1,4 +1,3 @@
-// covers: releases journal tx mq scheduler saga config cluster
 /** Data that an earlier release has stored opens whole in today's code, and its unfinished work ends. */
 import { describe, it } from 'node:test'
 import { checkCluster, checkRaft, checkStandalone } from '../src/data/check-fixture.ts'

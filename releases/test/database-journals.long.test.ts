@@ -1,4 +1,3 @@
-// covers: releases cluster tx at mq scheduler workflow
 /** The slow checks, on every release. A file that the current version lacks is written first. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

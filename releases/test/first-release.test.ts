@@ -1,4 +1,3 @@
-// covers: releases tx journal
 /**
  * The data, flags and routes of 0157875. That release had only transactions and the registry, and
  * no OpenAPI document, so its fixture has a form of its own:

@@ -1,4 +1,3 @@
-// covers: releases gateway
 /** Sites are renamed while work of release 0.2.0 is pending, or while the other site still runs it. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// covers: releases gateway
 /** Both sites of an exported topic go back to an earlier release, and return. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

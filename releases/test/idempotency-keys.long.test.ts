@@ -1,4 +1,3 @@
-// covers: saga workflow scheduler mq
 /** Work with Chinese names keeps its idempotency keys while workers of 0.3.0 and of today take turns. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

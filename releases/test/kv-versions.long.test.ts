@@ -1,4 +1,3 @@
-// covers: releases kv
 /** Nodes, clients and folders of release 0.2.0 work with today's key-value store. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// covers: mq
 /** A consumer with a SQL filter beside nodes of release 0.2.0, which know no filters. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

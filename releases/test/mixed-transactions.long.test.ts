@@ -1,4 +1,3 @@
-// covers: tx at cluster
 /** Busy applications of both releases share rows while a cluster with partitions has a node of 0.3.0. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

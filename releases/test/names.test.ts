@@ -1,4 +1,3 @@
-// covers: releases
 /** Every public name of every release still exists. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'

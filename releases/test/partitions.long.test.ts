@@ -1,4 +1,3 @@
-// covers: cluster scheduler saga
 /** A cluster of release 0.2.0 is upgraded and grows to six partitions, under an application of 0.2.0. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

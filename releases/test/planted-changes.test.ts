@@ -1,4 +1,3 @@
-// covers: releases
 /** The check of signatures reports each kind of breaking change, and no compatible one. */
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'

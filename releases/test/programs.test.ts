@@ -1,4 +1,3 @@
-// covers: releases settee
 /** A program written against an earlier release still runs. */
 import { test } from 'node:test'
 import { checkProject } from '../src/check-project.ts'

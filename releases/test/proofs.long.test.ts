@@ -1,4 +1,3 @@
-// covers: releases access
 /** Services of release 0.2.0 and of the working tree call each other with their own tokens. */
 import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'

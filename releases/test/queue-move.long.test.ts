@@ -1,4 +1,3 @@
-// covers: mq
 /** The folders of a cluster of release 0.3.0 move into its database and back, while leaders are killed. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: mq
 /** The data of remoting clients, as it passes between release 0.3.0 and today's. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: releases drivers
 /** Release 0.3.0 and the working tree share a database whose address 0.3.0 derives wrongly. */
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'

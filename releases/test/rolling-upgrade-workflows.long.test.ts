@@ -1,4 +1,3 @@
-// covers: releases cluster scheduler durable workflow
 /** Three nodes with partitions, and then their applications, are upgraded while workflows are open. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: releases cluster journal
 /** Three nodes go from an earlier release to the working tree, one at a time and under load. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

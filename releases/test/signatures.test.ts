@@ -1,4 +1,3 @@
-// covers: releases
 /** Every export of every release still accepts what it accepted, and returns what it returned. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: releases raft kv state gateway cluster workflow runtime mq scheduler
 /** What single services of an earlier release have stored opens in today's code, and continues. */
 import { test } from 'node:test'
 import { serviceChecks } from '../src/fixture-checks.ts'

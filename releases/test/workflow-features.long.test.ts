@@ -1,4 +1,3 @@
-// covers: workflow durable scheduler
 /** Beside a node or worker of 0.3.0, each later feature of workflows works, waits or is refused by name. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

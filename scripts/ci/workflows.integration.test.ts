@@ -1,4 +1,3 @@
-// covers: .github .ci scripts
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: shop journal tx at mq scheduler saga workflow
 // Needs its own process: it sets DATABASE_URL, and counts the frames of all connections.
 /**
  * Limits the flushes, round trips and SQL statements of everyday operations, one at a time. The

@@ -1,4 +1,3 @@
-// covers: shop cluster mq
 /** Runs the shop on nodes that lose their folders. The shop audits itself. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: shop
 /** The audit must detect each way in which a payment or a delivery can go wrong. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

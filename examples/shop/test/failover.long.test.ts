@@ -1,4 +1,3 @@
-// covers: shop cluster
 /** Runs the shop through the failover of the journal's database, and checks that it has occurred. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: shop
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Gaps } from '../src/nodes/gaps.ts'

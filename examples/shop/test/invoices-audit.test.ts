@@ -1,4 +1,3 @@
-// covers: shop
 /** The audit of invoices notices a request that was lost or ran twice, and a broken limit. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

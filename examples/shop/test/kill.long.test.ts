@@ -1,4 +1,3 @@
-// covers: shop tx at
 import { test } from 'node:test'
 import { killDuringPurchases } from './support/random-kills.ts'
 

@@ -1,4 +1,3 @@
-// covers: shop tx at xa
 import { test } from 'node:test'
 import { firstSeed, killAndAudit } from './support/mixed-kill.ts'
 

@@ -1,4 +1,3 @@
-// covers: shop cluster raft
 /**
  * Runs the shop on several nodes: through kills, pauses and partitions, and a rolling restart.
  * The shop audits itself; these tests also check that each fault occurred.

@@ -1,4 +1,3 @@
-// covers: shop
 /** Runs `npm start -- --once` with a database that it cannot use. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: shop
 import { test } from 'node:test'
 import { assertRunPasses } from './support/bounded-run.ts'
 

@@ -1,4 +1,3 @@
-// covers: shop
 // Needs its own process: it changes PATH.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'

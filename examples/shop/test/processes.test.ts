@@ -1,4 +1,3 @@
-// covers: shop
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'

@@ -1,4 +1,3 @@
-// covers: shop
 /** The audit of returns notices each way in which money or stock could be wrong. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

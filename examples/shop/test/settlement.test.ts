@@ -1,4 +1,3 @@
-// covers: shop
 // Needs its own process: it sets DATABASE_URL.
 /**
  * Interrupts the settlement at its critical points, on real files, and checks what the audit

@@ -1,4 +1,3 @@
-// covers: shop
 /** The audit must detect a cascade that is half undone, and a trigger that has not run. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: interop drivers at xa
 import { drivers } from './drivers.ts'
 import { testRequests } from './requests.ts'
 

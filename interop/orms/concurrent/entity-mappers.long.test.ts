@@ -1,4 +1,3 @@
-// covers: interop drivers at xa
 import { entityMappers } from './entity-mappers.ts'
 import { testRequests } from './requests.ts'
 

@@ -1,4 +1,3 @@
-// covers: interop drivers at
 // Needs its own process: it registers an instrumentation of Prisma in the global object.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'

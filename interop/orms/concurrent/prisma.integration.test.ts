@@ -1,4 +1,3 @@
-// covers: interop drivers at xa
 import { prismaClients } from './prisma.ts'
 import { testRequests } from './requests.ts'
 

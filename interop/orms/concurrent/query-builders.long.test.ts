@@ -1,4 +1,3 @@
-// covers: interop drivers at xa
 import { queryBuilders } from './query-builders.ts'
 import { testRequests } from './requests.ts'
 

@@ -1,4 +1,3 @@
-// covers: docs
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkBlocks } from '../src/check-blocks.ts'

@@ -1,4 +1,3 @@
-// covers: server boot
 /** The control plane as programs of release 0157875 start it and call it. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: server boot
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import type { Change, Incident, Overview, RunningApp, TimelineEntry } from '@settee/boot'

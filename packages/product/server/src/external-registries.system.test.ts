@@ -1,4 +1,3 @@
-// covers: discovery rpc
 /** Applications with `--registry.url`, and without a control plane. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: server journal
 /** The control plane and the backup on a `--data` folder of release 0157875. */
 import assert from 'node:assert/strict'
 import fs from 'node:fs'

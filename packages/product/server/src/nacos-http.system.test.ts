@@ -1,4 +1,3 @@
-// covers: server nacos registry config
 /** Nacos's HTTP API. The expected answers are those of a Nacos 2.5.1 server. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

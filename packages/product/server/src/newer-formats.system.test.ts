@@ -1,4 +1,3 @@
-// covers: server journal
 /**
  * The control plane refuses data that a newer release has written to any stream, and leaves it
  * unchanged.

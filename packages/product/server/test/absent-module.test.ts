@@ -1,4 +1,3 @@
-// covers: durable bolt
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { classifyMistake } from '@settee/durable/internal/core'

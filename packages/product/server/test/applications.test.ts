@@ -1,4 +1,3 @@
-// covers: server registry
 /** Tests the API of applications, and draining, with real applications. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: tx saga workflow journal cluster
 import { after } from 'node:test'
 import { shareMysqlFamily, uniqueDatabaseName } from '@settee/databases/shared'
 import mysql from 'mysql2/promise'

@@ -1,4 +1,3 @@
-// covers: cluster journal
 /** The archives of several nodes over a real PostgreSQL. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: tx saga workflow journal cluster
 import { after } from 'node:test'
 import { sharePostgres } from '@settee/databases/shared'
 import pg from 'pg'

@@ -1,4 +1,3 @@
-// covers: tx saga workflow journal
 /** The archives of transactions and sagas, through the API of a real control plane. */
 import assert from 'node:assert/strict'
 import { glob, readFile, rm, writeFile } from 'node:fs/promises'

@@ -1,4 +1,3 @@
-// covers: workflow durable scheduler journal
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestCluster } from '@settee/cluster/internal/testing'

@@ -1,4 +1,3 @@
-// covers: console cluster login scheduler
 /**
  * Checks the page of nodes on real clusters, and the pages for logging in, in a real Chromium.
  * `--keep-screenshots` saves a picture of each.

@@ -1,4 +1,3 @@
-// covers: console
 /// <reference lib="dom" />
 /**
  * Opens every page of the console in a real Chromium, with long and odd names, on a laptop and on a

@@ -1,4 +1,3 @@
-// covers: console runtime gateway dbproxy kv
 /**
  * Fills the sections Runtimes, Gateways, Shards and Key-value store from real services with long and
  * odd names, and checks them in a real Chromium. `--keep-screenshots` saves a picture of each.

@@ -1,4 +1,3 @@
-// covers: dbproxy
 /// <reference lib="dom" />
 /**
  * Tests how a sharded pool of an application appears in spans, in metrics, and in the console in a

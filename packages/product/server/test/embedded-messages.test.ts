@@ -1,4 +1,3 @@
-// covers: server boot
 /** What an embedded control plane advises is what its user has to type. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: cluster
 /** Tests which node leads when one of them could not serve the clients. */
 import assert from 'node:assert/strict'
 import { mkdir, rm } from 'node:fs/promises'

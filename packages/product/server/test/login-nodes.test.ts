@@ -1,4 +1,3 @@
-// covers: login
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createApp, http } from '@settee/boot'

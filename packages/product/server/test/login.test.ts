@@ -1,4 +1,3 @@
-// covers: login
 /** Tests the login of a whole control plane against common attacks. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'

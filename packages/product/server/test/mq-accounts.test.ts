@@ -1,4 +1,3 @@
-// covers: mq
 /** Imported RocketMQ accounts in a cluster. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: cluster
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// covers: registry server
 /** Tests a control plane that runs only the registry, and the registry's HTTP API with a login. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: registry
 /** The registry's static instances, overrides and subscribers on two real nodes. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: tx
 /** Restores a backup that was taken between the reservation of an xid and its commit. */
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'

@@ -1,4 +1,3 @@
-// covers: workflow saga durable scheduler
 /** Tests attributes and the filter by error code, through the clients and the commands. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

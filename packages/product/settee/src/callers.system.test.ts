@@ -1,4 +1,3 @@
-// covers: rpc access
 /** Identity and rights at a provider, over each protocol that reaches a contract. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: tx mq scheduler
 /** Messages and jobs that the commit of `tx.run` carries, with a real control plane. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: settee
 /** Tests the command as scripts written for release 0157875 start it. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

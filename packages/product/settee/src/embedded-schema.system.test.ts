@@ -1,4 +1,3 @@
-// covers: settee server cluster
 /** An embedded control plane in the application's database. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

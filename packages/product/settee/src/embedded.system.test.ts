@@ -1,4 +1,3 @@
-// covers: settee server
 /** An application with the control plane in its own process. */
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'

@@ -1,4 +1,3 @@
-// covers: scheduler tx
 /** Tests what `enqueue` returns when it stores nothing, with a real control plane. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: tx mq scheduler saga
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: rpc
 /** When a call stays in the process, and how the modules of two applications run in one. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: rpc
 /** Routing and filters in applications: settings, local calls, and the list of providers. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

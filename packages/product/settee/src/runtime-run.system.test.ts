@@ -1,4 +1,3 @@
-// covers: runtime
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { connect } from 'node:net'

@@ -1,4 +1,3 @@
-// covers: saga
 /** Tests the saga commands and operator actions through the API, with real workers. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

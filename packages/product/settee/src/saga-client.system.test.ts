@@ -1,4 +1,3 @@
-// covers: saga
 /** Tests the errors of the saga client, its status, list and cancel, and its transactions. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

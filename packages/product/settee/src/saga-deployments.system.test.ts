@@ -1,4 +1,3 @@
-// covers: saga
 /** Tests sagas that wait while a deployment changes their code, and events that arrive too late. */
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'

@@ -1,4 +1,3 @@
-// covers: saga
 /**
  * Tests sagas as an application uses them: through the `settee` package and a real control plane.
  */

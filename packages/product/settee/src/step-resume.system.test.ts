@@ -1,4 +1,3 @@
-// covers: workflow saga durable
 /** When a step runs again after `retryAfter`, and what its barriers and transactions do after progress. */
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'

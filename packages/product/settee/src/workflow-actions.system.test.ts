@@ -1,4 +1,3 @@
-// covers: workflow saga
 /** Tests the workflow commands and operator actions through the API, with real workers. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** Tests the workflow client, its transactions and the start by schedule. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** What workflows do with failures, cancellations, deployments and the actions of operators. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

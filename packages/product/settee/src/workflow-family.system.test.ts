@@ -1,4 +1,3 @@
-// covers: workflow
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createLatch, id, WorkflowFixture } from '../test/support/workflow-fixture.ts'

@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** The ways in which users of workflow engines get hurt. The workflow package replays stored histories. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: workflow saga
 /** Tests that failures, stuck runs and left-out times reach operators, and how they end. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import { SetteeError } from '@settee/kit'

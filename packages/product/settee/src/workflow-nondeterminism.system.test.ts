@@ -1,4 +1,3 @@
-// covers: workflow
 // Needs its own process: it installs fake timers, and counts the warnings of the process.
 import assert from 'node:assert/strict'
 import nodeCrypto, { getRandomValues, randomBytes, randomInt, randomUUID } from 'node:crypto'

@@ -1,4 +1,3 @@
-// covers: workflow durable scheduler
 /** Long steps: their progress, their silence, and what a crash or a deployment does to them. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

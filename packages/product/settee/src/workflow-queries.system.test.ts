@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** Tests queries under a manual clock. The caller and the worker are different applications. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

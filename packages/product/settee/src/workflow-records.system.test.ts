@@ -1,4 +1,3 @@
-// covers: workflow
 /** What requests, queries, limits, runs and progress leave in traces, and after an erasure. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

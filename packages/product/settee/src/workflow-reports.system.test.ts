@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** Tries on Settee what users of other workflow engines have reported as bugs. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

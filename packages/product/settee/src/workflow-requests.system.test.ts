@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** Requests to workflows, through the client, a control plane and workers. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: workflow saga
 /** Tests the retry without a step, and what operators and callers learn about a failure. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

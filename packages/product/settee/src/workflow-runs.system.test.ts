@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** Tests further runs of an id and the time limit of a workflow, with a control plane. */
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'

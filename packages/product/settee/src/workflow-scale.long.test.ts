@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** Long and wide workflows, and large values. The cost of an operation must not grow with their number. */
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: workflow
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { it } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** Tests workflows whose data is in the table, and a control plane whose memory is full. */
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'

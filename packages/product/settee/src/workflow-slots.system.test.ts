@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** What other workflows can do while long steps hold all slots. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: workflow
 /** The subscription of the manual, through an outage, a bad deployment and an operator's retry. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

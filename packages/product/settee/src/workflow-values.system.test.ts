@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** The largest values of a workflow, and a control plane that has no room for them. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'

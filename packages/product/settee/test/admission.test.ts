@@ -1,4 +1,3 @@
-// covers: wire boot
 /** Tests certificates, plaintext exceptions and limits at the listeners of small processes. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

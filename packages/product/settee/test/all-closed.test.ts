@@ -1,4 +1,3 @@
-// covers: cluster login
 /** Tests TLS, a login and several nodes together, as in production, with a running application. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: settee config
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// covers: boot
 /** Tests the audit commands against a journal that was edited and given correct checksums. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: server journal scheduler cluster
 /**
  * Moves waiting sagas and workflows through SQLite, PostgreSQL and MySQL. Each backup runs while
  * rows are replaced and removed, and each command is first killed halfway.

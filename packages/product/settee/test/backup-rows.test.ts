@@ -1,4 +1,3 @@
-// covers: server journal scheduler
 /** Backups of sagas and workflows that have left memory. See also backup-rows.long.test.ts. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: server journal
 /**
  * `settee backup` and `settee restore` as real processes. The control planes run in the test
  * process.

@@ -1,4 +1,3 @@
-// covers: deploy
 /** Tests the scripts in deploy/ that create and renew certificates. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

@@ -1,4 +1,3 @@
-// covers: settee deploy mq
 /** Runs the code of the chart's Jobs against three real nodes that lose their folders with their pods. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: settee deploy
 /** Runs the code of the chart's Jobs against three real nodes with TLS and login. */
 import assert from 'node:assert/strict'
 import {

@@ -1,4 +1,3 @@
-// covers: deploy
 /** Installs, upgrades and uninstalls the chart on a real API server, where templates can look things up. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: deploy
 /** Situations that users of other Helm charts have reported. Each test names its report. */
 import assert from 'node:assert/strict'
 import { cpSync, writeFileSync } from 'node:fs'

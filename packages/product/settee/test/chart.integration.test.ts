@@ -1,4 +1,3 @@
-// covers: deploy settee
 /** Lints and renders the Helm chart, and gives its variables and arguments to the real readers. */
 import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'

@@ -1,4 +1,3 @@
-// covers: server at xa drivers
 /** `settee tx check URL` as a process, against real database servers. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

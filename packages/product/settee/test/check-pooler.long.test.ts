@@ -1,4 +1,3 @@
-// covers: server at drivers
 /** `settee tx check URL` through PgBouncer in transaction mode. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: saga
 /** `settee saga check` as a process, without a control plane. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: server at
 /** `settee tx check URL --tables` and `settee tx capture URL` as processes, on real databases. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: settee server
 /** `settee dev` as a process: its memory use, and how it stops. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

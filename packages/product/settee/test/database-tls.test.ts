@@ -1,4 +1,3 @@
-// covers: drivers dbproxy scheduler server
 /** A command that gets the URL of a MySQL server asks for TLS if the URL does. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: dbproxy
 /** `settee dbproxy` processes that are killed while their clients' branches wait for phase two. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: dbproxy
 /** `settee dbproxy` and its subcommands as real processes, against a real PostgreSQL. */
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: shop
 /** Whether the shop's processes are killed, by command and flag. The first kill is due after 20 s. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

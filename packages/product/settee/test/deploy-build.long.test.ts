@@ -1,4 +1,3 @@
-// covers: deploy
 /** Runs the build stages of deploy/Dockerfile without a container, on the files of its context. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

@@ -1,4 +1,3 @@
-// covers: deploy scripts
 /** Checks that a test claims each file in deploy/, and that the images get the files they need. */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: deploy runtime
 /** Starts a real runtime from the manifest in deploy/runtime, in the order that a kubelet follows. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

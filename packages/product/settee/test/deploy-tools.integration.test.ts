@@ -1,4 +1,3 @@
-// covers: deploy
 /** Gives the files in deploy/ to the programs that read them: Kustomize, Compose and systemd. */
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'

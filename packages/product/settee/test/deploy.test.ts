@@ -1,4 +1,3 @@
-// covers: deploy
 /** Checks the files in deploy/, and their documentation, against a real control plane. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'

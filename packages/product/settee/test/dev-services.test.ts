@@ -1,4 +1,3 @@
-// covers: settee
 /** `settee dev` in a project that lists services. */
 import assert from 'node:assert/strict'
 import { existsSync, renameSync, rmSync } from 'node:fs'

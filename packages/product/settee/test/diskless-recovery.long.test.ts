@@ -1,4 +1,3 @@
-// covers: server cluster journal mq
 /** `settee restore`, `backup` and `repair` as real processes, without a data folder. */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'

@@ -1,4 +1,3 @@
-// covers: settee server cluster observe registry mq
 /** Compares what real processes write with the manual, and then continues without those files. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: discovery dubbo nacos
 /** Dubbo's application-level discovery between Settee services, through the real Nacos port. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

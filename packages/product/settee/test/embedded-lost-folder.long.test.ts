@@ -1,4 +1,3 @@
-// covers: mq server
 /** Embedded applications on PostgreSQL whose queue is in a folder, and that start in a new one. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: mq server
 /** An embedded application on PostgreSQL gives up its folder. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// covers: settee workflow
 /** The manual's steps to reconcile a restored database before any worker runs. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: server cluster
 import { test } from 'node:test'
 import { checkMoveAfterKill, createDatabase } from './support/embedded-move.ts'
 

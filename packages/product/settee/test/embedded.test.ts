@@ -1,4 +1,3 @@
-// covers: server cluster
 /** An embedded control plane that is killed. The move with PostgreSQL is in the long test. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

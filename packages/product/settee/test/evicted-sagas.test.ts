@@ -1,4 +1,3 @@
-// covers: scheduler saga
 /** The client of sagas, on sagas that have left memory. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

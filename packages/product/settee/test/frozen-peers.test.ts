@@ -1,4 +1,3 @@
-// covers: wire
 // Needs its own process: it measures the memory.
 /**
  * Forty peers of each kind are frozen during an hour's worth of traffic. The data that is buffered

@@ -1,4 +1,3 @@
-// covers: scheduler mq saga workflow config registry rpc
 /** Every name and id that Settee accepts works in the SDK, URLs, commands, metrics and headers. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

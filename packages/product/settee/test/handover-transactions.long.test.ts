@@ -1,4 +1,3 @@
-// covers: server tx at mq
 /** A global transaction with an AT branch and a message, which is open while the instances change. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: http
 /** A public API in a whole application: with RPC, rate limits, traces and TLS. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

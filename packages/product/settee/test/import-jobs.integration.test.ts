@@ -1,4 +1,3 @@
-// covers: scheduler
 /** `settee job import` as a process, between a real MariaDB and a control plane. */
 import assert from 'node:assert/strict'
 import { mkdirSync, symlinkSync } from 'node:fs'

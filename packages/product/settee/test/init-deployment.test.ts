@@ -1,4 +1,3 @@
-// covers: settee
 /**
  * Gives the variables and probes of each template's kubernetes.yaml to the real program. The
  * templates that need more packages run in `install/templates.long.test.ts`.

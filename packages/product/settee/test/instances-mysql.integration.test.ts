@@ -1,4 +1,3 @@
-// covers: server cluster
 import { test } from 'node:test'
 import { shareMysqlFamily } from '@settee/databases/shared'
 import { onCleanUp } from '@settee/test-support/owner'

@@ -1,4 +1,3 @@
-// covers: server cluster
 /** Overlapping instances with an embedded control plane, under failures and mistakes. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

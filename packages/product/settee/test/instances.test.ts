@@ -1,4 +1,3 @@
-// covers: server cluster
 /** Several instances with an embedded control plane. Failures are in the long test. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

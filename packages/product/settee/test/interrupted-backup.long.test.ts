@@ -1,4 +1,3 @@
-// covers: server cluster journal mq
 /** Kills `backup` at each of its steps, and then repeats it. */
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, readdirSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: server cluster
 /** Kills each command of `settee cluster` at each of its steps, and then repeats it. */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'

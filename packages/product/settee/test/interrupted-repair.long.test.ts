@@ -1,4 +1,3 @@
-// covers: server journal mq
 /** Kills `repair` at each of its steps, and then repeats it. */
 import assert from 'node:assert/strict'
 import { cpSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: server cluster journal mq
 import { randomUUID } from 'node:crypto'
 import { after, test } from 'node:test'
 import { sharePostgres } from '@settee/databases/shared'

@@ -1,4 +1,3 @@
-// covers: server cluster journal mq
 import { test } from 'node:test'
 import { interruptRestore } from './support/interrupted-restore.ts'
 

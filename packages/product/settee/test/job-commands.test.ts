@@ -1,4 +1,3 @@
-// covers: scheduler
 /** The `settee job` commands as real processes. The control plane runs in the test process. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: settee mesh gateway access shop
 /** Runs the example in examples/shop/kcl, and the schemas of `settee schema`, with the real KCL. */
 import assert from 'node:assert/strict'
 import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs'

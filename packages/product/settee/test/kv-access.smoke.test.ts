@@ -1,4 +1,3 @@
-// covers: kv access
 /** Tests `settee kv serve` with the rules and tokens of a control plane. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

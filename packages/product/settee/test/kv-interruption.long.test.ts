@@ -1,4 +1,3 @@
-// covers: kv
 /** Each command of `settee kv` that changes something is killed at each step, and then repeated. */
 import assert from 'node:assert/strict'
 import { cpSync, existsSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: kv raft
 /** Tests what an operator sees of `settee kv serve`: its probes, metrics, incidents and TLS. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

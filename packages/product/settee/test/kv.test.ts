@@ -1,4 +1,3 @@
-// covers: kv raft
 /** Tests `settee kv` with a node in its own process. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

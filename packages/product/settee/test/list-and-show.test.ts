@@ -1,4 +1,3 @@
-// covers: settee boot
 /** Tests the list and show commands of every noun, against a control plane with sample data. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

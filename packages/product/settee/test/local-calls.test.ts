@@ -1,4 +1,3 @@
-// covers: rpc
 /** One list of scenarios, for a service in the caller's process and for one in another process. */
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'

@@ -1,4 +1,3 @@
-// covers: workflow scheduler
 /** Long steps on a real control plane with partitions and eviction. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: drivers tx at xa dbproxy
 /**
  * MySQL ends the connections of `mysql2` pools that have no error listener. An unhandled event
  * would fail the test as an uncaught exception.

@@ -1,4 +1,3 @@
-// covers: drivers tx at xa dbproxy state
 /**
  * PostgreSQL ends the connections of pools that have no error listener. An unhandled event would
  * fail the test as an uncaught exception.

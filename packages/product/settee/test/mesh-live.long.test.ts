@@ -1,4 +1,3 @@
-// covers: mesh
 /** Documents through upgrades, restarts and outages, and what operators see of them. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

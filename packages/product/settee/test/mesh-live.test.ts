@@ -1,4 +1,3 @@
-// covers: mesh
 /** Changes the configuration of two real sidecars through a real control plane. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: mesh
 /** A sidecar with worker threads and a real control plane. */
 import assert from 'node:assert/strict'
 import { get } from 'node:http'

@@ -1,4 +1,3 @@
-// covers: settee drivers
 /** Tests the command and the library without any database driver installed. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: deploy observe saga cluster
 /** Runs the files of deploy/monitoring with the real `promtool` and Prometheus. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

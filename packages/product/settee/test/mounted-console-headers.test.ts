@@ -1,4 +1,3 @@
-// covers: http
 /** The mounted console below a prefix, and behind the application's plugins for response headers. */
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'

@@ -1,4 +1,3 @@
-// covers: http boot login nestjs
 /** The console under a path of the application: one list of tests for all frameworks. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: mq
 /** The commands for RocketMQ's accounts, with a backup. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: scripts docs
 /**
  * Shows, in a copy of the whole repository, that a new service needs one folder and an entry in the
  * list of modules, and then has settings, state, an API, events, commands and a console page.

@@ -1,4 +1,3 @@
-// covers: tx journal
 /** The commands for damage and stuck transactions as real processes, against one control plane. */
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, readdirSync } from 'node:fs'

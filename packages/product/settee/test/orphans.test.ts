@@ -1,4 +1,3 @@
-// covers: tx at
 /**
  * Tests a change whose transaction was lost with the coordinator's state: the change is found,
  * shown to an operator, and undone or kept as the operator decides.

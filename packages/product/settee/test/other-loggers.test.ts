@@ -1,4 +1,3 @@
-// covers: observe nestjs docs
 /** Runs the guide's own code for pino and for Nest's logger, and compares their trace id with the request's. */
 import assert from 'node:assert/strict'
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: cluster scheduler
 /** XXL-Job executors on a cluster with partitions. They talk only to the leader of partition 0. */
 import assert from 'node:assert/strict'
 import { after, test, type TestContext } from 'node:test'

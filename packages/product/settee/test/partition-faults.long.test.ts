@@ -1,4 +1,3 @@
-// covers: cluster scheduler saga workflow
 /** Partitions on real nodes, which are killed, hang, lose a database or have a wrong setting. */
 import assert from 'node:assert/strict'
 import { Socket } from 'node:net'

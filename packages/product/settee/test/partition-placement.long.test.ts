@@ -1,4 +1,3 @@
-// covers: cluster scheduler saga workflow
 /** `--partition.placement load` on real nodes, while an application keeps all partitions at work. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

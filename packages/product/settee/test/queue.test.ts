@@ -1,4 +1,3 @@
-// covers: mq
 /** The `settee mq` commands as real processes. The control plane runs in the test process. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

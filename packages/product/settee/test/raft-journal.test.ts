@@ -1,4 +1,3 @@
-// covers: cluster raft
 /** Moves the state of a control plane between PostgreSQL, Raft and a folder. */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'

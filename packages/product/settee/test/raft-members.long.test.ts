@@ -1,4 +1,3 @@
-// covers: raft cluster
 /** The operator's procedures for control planes with `--journal raft://…`. */
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'

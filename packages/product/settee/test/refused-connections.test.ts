@@ -1,4 +1,3 @@
-// covers: wire rpc
 /** What a client says when it, or the server, refuses the connection. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: workflow
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { defineWorkflow, workflowQuery, workflowRequest } from '../src/index.ts'

@@ -1,4 +1,3 @@
-// covers: scheduler workflow
 /** Requests to a control plane with a data folder, which evicts, restarts and is restored. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// covers: wire deploy
 /**
  * Tests the documented procedures for rotating the token and the certificate authority, under
  * traffic.

@@ -1,4 +1,3 @@
-// covers: wire boot
 /** Tests the documented security guarantees at every listener of a leader and of a follower. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: server cluster
 /** An embedded control plane among the settings of the application's process and database. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: journal server observe kv
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: boot
 /** Each way in which the start of a real process fails gives one line with the remedy. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

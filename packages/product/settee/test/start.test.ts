@@ -1,4 +1,3 @@
-// covers: settee kit
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'

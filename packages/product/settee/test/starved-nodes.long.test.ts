@@ -1,4 +1,3 @@
-// covers: cluster raft kv tx
 /**
  * Real nodes that are paused, during their start, for longer than the time limit of any call, and
  * leaders that are killed during commits.

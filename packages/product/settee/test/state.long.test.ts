@@ -1,4 +1,3 @@
-// covers: state
 /** State, locks and sequences with the complete control plane: commands, backups and `testApp`. */
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'

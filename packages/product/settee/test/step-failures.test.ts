@@ -1,4 +1,3 @@
-// covers: durable saga workflow
 /** Outages, mistakes and loops without keys undo nothing, in sagas and in workflows. */
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: saga workflow tx
 import { after } from 'node:test'
 import { uniqueDatabaseName } from '@settee/databases/shared'
 import { shareTestMysql } from '@settee/test-support/mysql'

@@ -1,4 +1,3 @@
-// covers: saga workflow tx
 import { DatabaseSync } from 'node:sqlite'
 import { after, suite } from 'node:test'
 import { sharePostgres } from '@settee/databases/shared'

@@ -1,4 +1,3 @@
-// covers: saga workflow tx
 import { suite } from 'node:test'
 import { stepKinds } from './support/step-kinds.ts'
 import {

@@ -1,4 +1,3 @@
-// covers: saga workflow tx
 import { stepKinds } from './support/step-kinds.ts'
 import { testBarrierCompensations, testKills } from './support/step-transaction-cases.ts'
 

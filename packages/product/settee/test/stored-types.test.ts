@@ -1,4 +1,3 @@
-// covers: kit saga workflow
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'

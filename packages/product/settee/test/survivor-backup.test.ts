@@ -1,4 +1,3 @@
-// covers: server cluster mq
 /** Offline backups of a folder that lacks something, and the control planes restored from them. */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'

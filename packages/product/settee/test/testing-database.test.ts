@@ -1,4 +1,3 @@
-// covers: settee
 /**
  * Tests `testApp` with a real database, which responds in real time while the application has a
  * manual clock.

@@ -1,4 +1,3 @@
-// covers: wire cluster
 /** Tests nodes with certificates that clients would reject. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: settee
 /** Help texts, and the one-line message with a remedy that each wrong use of the command gets. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: access boot
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:http2'

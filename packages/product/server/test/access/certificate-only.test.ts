@@ -1,4 +1,3 @@
-// covers: access tx kv
 /** Clients that have a certificate but no token, as Seata's have behind a TLS proxy. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

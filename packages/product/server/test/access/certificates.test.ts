@@ -1,4 +1,3 @@
-// covers: access cluster
 import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'

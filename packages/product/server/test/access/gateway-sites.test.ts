@@ -1,4 +1,3 @@
-// covers: access gateway
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestAccess } from '@settee/access/internal/testing'

@@ -1,4 +1,3 @@
-// covers: access scheduler
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createApp, type AppContext } from '@settee/boot'

@@ -1,4 +1,3 @@
-// covers: access boot
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { http } from '@settee/boot'

@@ -1,4 +1,3 @@
-// covers: access
 /** Rules that protect nothing: the warnings of `settee apply`, and the incident. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

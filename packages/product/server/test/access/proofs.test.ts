@@ -1,4 +1,3 @@
-// covers: access rpc tx
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { InternalAccess } from '@settee/kit/internal'

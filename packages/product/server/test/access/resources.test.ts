@@ -1,4 +1,3 @@
-// covers: access state tx mq scheduler saga
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { AppContext } from '@settee/boot'

@@ -1,4 +1,3 @@
-// covers: access wire
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ask } from '@settee/boot/internal/testing'

@@ -1,4 +1,3 @@
-// covers: access rpc
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readdir, readFile, writeFile } from 'node:fs/promises'

@@ -1,4 +1,3 @@
-// covers: access config
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { defineModule } from '@settee/boot'

@@ -1,4 +1,3 @@
-// covers: access mesh
 /** Real sidecars with worker threads, which get their rules from the control plane. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

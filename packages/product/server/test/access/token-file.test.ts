@@ -1,4 +1,3 @@
-// covers: access boot config registry rpc tx mq
 import assert from 'node:assert/strict'
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

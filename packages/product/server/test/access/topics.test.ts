@@ -1,4 +1,3 @@
-// covers: access mq
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { AppContext } from '@settee/boot'

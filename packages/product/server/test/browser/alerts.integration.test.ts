@@ -1,4 +1,3 @@
-// covers: observe
 /// <reference lib="dom" />
 /** Tests the alerts page in a real Chromium. `--keep-screenshots` saves screenshots. */
 import assert from 'node:assert/strict'

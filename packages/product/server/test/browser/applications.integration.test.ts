@@ -1,4 +1,3 @@
-// covers: server registry
 /// <reference lib="dom" />
 /** Tests the application pages in a real Chromium. `--keep-screenshots` saves screenshots. */
 import assert from 'node:assert/strict'

@@ -1,4 +1,3 @@
-// covers: tx saga journal
 /** Tests in a real Chromium the time range of the lists, and the pages of archived records. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

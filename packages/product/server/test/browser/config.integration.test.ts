@@ -1,4 +1,3 @@
-// covers: config
 /// <reference lib="dom" />
 /** Tests the settings pages in a real Chromium. `--keep-screenshots` saves screenshots. */
 import assert from 'node:assert/strict'

@@ -1,4 +1,3 @@
-// covers: console
 /// <reference lib="dom" />
 /** Tests the console in a real Chromium when its own files cannot be fetched. */
 import assert from 'node:assert/strict'

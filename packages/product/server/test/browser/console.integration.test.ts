@@ -1,4 +1,3 @@
-// covers: console tx
 /// <reference lib="dom" />
 /**
  * Tests the console in a real Chromium, against a real control plane with a small load.

@@ -1,4 +1,3 @@
-// covers: gateway
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startLinkedSites } from '@settee/gateway/internal/testing'

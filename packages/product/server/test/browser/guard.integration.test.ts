@@ -1,4 +1,3 @@
-// covers: guard
 /**
  * Tests in a real Chromium that a rule is created, tightened and removed while an application
  * receives calls.

@@ -1,4 +1,3 @@
-// covers: scheduler
 /**
  * Tests in a real Chromium, with a real worker, that a job is run, watched, retried, stopped,
  * edited and paused.

@@ -1,4 +1,3 @@
-// covers: kv
 /** Tests the page of the key-value store in a real Chromium, and who may read values. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: login
 /** Tests both ways to log in to the console, in a real Chromium. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

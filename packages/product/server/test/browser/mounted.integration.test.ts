@@ -1,4 +1,3 @@
-// covers: http login console
 /** The console under a path of an application's Fastify, in a real Chromium. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,3 @@
-// covers: console state server
 /// <reference lib="dom" />
 /**
  * Tests in a real Chromium the navigation, the keyboard, tabs, the namespace switch and odd names.

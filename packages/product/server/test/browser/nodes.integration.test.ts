@@ -1,4 +1,3 @@
-// covers: cluster scheduler
 /** Tests the nodes page in a real Chromium. `--keep-screenshots` saves screenshots. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: console server
 /** Tests in a real Chromium that the headline of the overview agrees with its cards. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: mq
 /**
  * Tests in a real Chromium that dead letters, pauses and limits are found and resolved.
  */

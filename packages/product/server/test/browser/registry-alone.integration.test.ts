@@ -1,4 +1,3 @@
-// covers: registry server
 /** Tests in a real Chromium that the console shows only the modules that run. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

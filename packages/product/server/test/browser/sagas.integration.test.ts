@@ -1,4 +1,3 @@
-// covers: saga
 /// <reference lib="dom" />
 /** Tests in a real Chromium, with a real worker, that sagas are drawn, replayed and controlled. */
 import assert from 'node:assert/strict'

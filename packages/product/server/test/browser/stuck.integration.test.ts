@@ -1,4 +1,3 @@
-// covers: tx
 /**
  * An operator finds a stuck commit among the incidents, retries it without success, and resolves
  * it.

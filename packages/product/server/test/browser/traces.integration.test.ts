@@ -1,4 +1,3 @@
-// covers: observe
 /// <reference lib="dom" />
 /**
  * The trace pages in a real Chromium, against a control plane that has received real OTLP: a trace

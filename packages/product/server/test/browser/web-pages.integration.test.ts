@@ -1,4 +1,3 @@
-// covers: runtime mesh console
 /// <reference lib="dom" />
 /** A web page in a real Chromium tries the APIs that listen on its visitor's loopback. */
 import assert from 'node:assert/strict'

@@ -1,4 +1,3 @@
-// covers: workflow saga
 /// <reference lib="dom" />
 /** Tests in a real Chromium, with a real worker, that workflows are shown and controlled. */
 import assert from 'node:assert/strict'

@@ -1,4 +1,3 @@
-// covers: xa
 /** Tests how the console shows XA branches, and how an operator resumes a stopped commit. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

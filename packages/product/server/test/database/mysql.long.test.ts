@@ -1,4 +1,3 @@
-// covers: server cluster journal
 /** The connections and the incidents of a node's MySQL or MariaDB. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: server cluster journal
 /** The slower tests of a node's PostgreSQL: several hosts, a pooler, and few connections. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: server cluster journal
 /** The connections and the incidents of a node's database. See also the long tests beside this. */
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: server cluster
 /** A schema of its own in MySQL or MariaDB, where it is a database. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: server cluster
 /** A schema of its own in PostgreSQL. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

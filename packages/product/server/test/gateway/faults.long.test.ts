@@ -1,4 +1,3 @@
-// covers: gateway
 /**
  * Many seeds of the faults between sites. In every second one, a site has two nodes.
  * `.ci/run --long` repeats this file with the seeds 21 to 40.

@@ -1,4 +1,3 @@
-// covers: gateway
 /** A few faults between sites, among them two swaps of names and a restore. The long test has more. */
 import { test } from 'node:test'
 import { runFaults } from '../support/site-faults.ts'

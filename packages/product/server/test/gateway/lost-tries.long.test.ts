@@ -1,4 +1,3 @@
-// covers: gateway
 /** A restored site reports its lost tries, whatever happens before its control plane can check them. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,3 @@
-// covers: gateway
 /** Names that pass from one site to another, where an operator has to decide. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

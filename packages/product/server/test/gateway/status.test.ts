@@ -1,4 +1,3 @@
-// covers: gateway
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Incident } from '@settee/boot'

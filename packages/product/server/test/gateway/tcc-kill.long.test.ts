@@ -1,4 +1,3 @@
-// covers: gateway
 /** Kills the process of either gateway at each step of a TCC action. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

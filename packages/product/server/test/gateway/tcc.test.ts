@@ -1,4 +1,3 @@
-// covers: gateway
 /** TCC actions between two sites, with their control planes and a barrier in PostgreSQL. */
 import assert from 'node:assert/strict'
 import { AsyncResource } from 'node:async_hooks'

@@ -1,4 +1,3 @@
-// covers: gateway
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// covers: server cluster scheduler
 /** Many backups of busy partitions, and partitions that cannot be backed up. */
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'

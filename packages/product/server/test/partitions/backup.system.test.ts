@@ -1,4 +1,3 @@
-// covers: server cluster scheduler
 /** One backup of three partitions in two databases. See also backup.long.test.ts. */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: cluster scheduler saga workflow tx
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import type { Incident, TimelineEntry } from '@settee/boot'

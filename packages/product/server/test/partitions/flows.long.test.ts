@@ -1,4 +1,3 @@
-// covers: cluster scheduler saga workflow
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'

@@ -1,4 +1,3 @@
-// covers: cluster journal scheduler
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestCluster } from '@settee/cluster/internal/testing'

@@ -1,4 +1,3 @@
-// covers: cluster scheduler access
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, test } from 'node:test'

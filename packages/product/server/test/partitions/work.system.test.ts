@@ -1,4 +1,3 @@
-// covers: cluster scheduler saga workflow
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'

@@ -1,4 +1,3 @@
-// covers: cluster scheduler workflow access
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createApp, type Module, type RunningApp } from '@settee/boot'

@@ -1,4 +1,3 @@
-// covers: server cluster journal mq
 import { after } from 'node:test'
 import { sharePostgres } from '@settee/databases/shared'
 import { testLostTable, testRepair, testRunningDamage } from './damage-cases.ts'

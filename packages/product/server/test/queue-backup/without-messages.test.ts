@@ -1,4 +1,3 @@
-// covers: server mq
 /** A single node tells a backup without messages from a restored folder that is lost. */
 import assert from 'node:assert/strict'
 import { rm, writeFile } from 'node:fs/promises'

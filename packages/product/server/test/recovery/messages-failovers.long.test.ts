@@ -1,4 +1,3 @@
-// covers: server cluster mq
 /** Failovers with messages in the database: three nodes on PostgreSQL, and one on MySQL. */
 import { recoveries } from './recoveries.ts'
 import { testRecoveries } from './table.ts'

@@ -1,4 +1,3 @@
-// covers: server cluster mq
 /** Every recovery of PostgreSQL, with one node whose messages are in the database. */
 import { recoveries } from './recoveries.ts'
 import { testRecoveries } from './table.ts'

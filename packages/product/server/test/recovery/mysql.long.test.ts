@@ -1,4 +1,3 @@
-// covers: server cluster journal scheduler
 /** The restart and the failovers of MySQL, or of MariaDB with DATABASE_MYSQL_FLAVOUR. */
 import { recoveries } from './recoveries.ts'
 import { testRecoveries } from './table.ts'

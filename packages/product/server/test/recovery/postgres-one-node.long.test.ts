@@ -1,4 +1,3 @@
-// covers: server cluster journal scheduler
 /** Every recovery of PostgreSQL, with one node. */
 import { recoveries } from './recoveries.ts'
 import { testRecoveries } from './table.ts'

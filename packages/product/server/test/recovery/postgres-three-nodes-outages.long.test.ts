@@ -1,4 +1,3 @@
-// covers: server cluster journal scheduler
 /** Three nodes, and the recoveries after which the same PostgreSQL database goes on. */
 import { keepsDatabase, recoveries } from './recoveries.ts'
 import { testRecoveries } from './table.ts'

@@ -1,4 +1,3 @@
-// covers: server cluster journal scheduler
 /** Three nodes, and the failovers and restores of PostgreSQL. */
 import { keepsDatabase, recoveries } from './recoveries.ts'
 import { testRecoveries } from './table.ts'

@@ -1,4 +1,3 @@
-// covers: server cluster journal scheduler
 /** A short part of the table of recoveries. The long tests have all of it. */
 import { recoveries } from './recoveries.ts'
 import { testRecoveries } from './table.ts'

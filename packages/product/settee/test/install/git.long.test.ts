@@ -1,4 +1,3 @@
-// covers: scripts
 /** `npm install git+file://…` in an empty folder: npm clones the repository, builds and packs it. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

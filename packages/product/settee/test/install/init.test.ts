@@ -1,4 +1,3 @@
-// covers: settee scripts
 /**
  * `settee init` as a new user runs it: the project is written, installed from its own tarballs, run
  * and checked, in a folder that is independent of this checkout.

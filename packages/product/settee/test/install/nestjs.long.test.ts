@@ -1,4 +1,3 @@
-// covers: nestjs
 /**
  * Installs the tarball in projects of each NestJS release. Each project compiles the specs of
  * `@settee/nestjs` against the packed declarations, and runs them on Express and on Fastify.

@@ -1,4 +1,3 @@
-// covers: settee server
 /** Builds and runs the files of the manual's page on Next.js, with the packed Settee. */
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, readFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: settee scripts
 /** Tests the oldest supported Node version and older ones, with the official builds. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// covers: scripts
 /** Tests the tarballs of the separate packages, for projects that depend on `@settee/NAME`. */
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, readdirSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: scripts
 /**
  * Tests the tarballs of the separate packages, each built by its own `prepack`, and `init` with
  * them.

@@ -1,4 +1,3 @@
-// covers: settee scripts
 /** Tests the tarball of `npm pack` in the root, installed in an empty folder. */
 import assert from 'node:assert/strict'
 import { execFileSync, fork } from 'node:child_process'

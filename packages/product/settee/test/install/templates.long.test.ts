@@ -1,4 +1,3 @@
-// covers: settee
 /** Runs the projects of the templates as a user does: `npm start`, their schema tools, and pnpm. */
 import assert from 'node:assert/strict'
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs'

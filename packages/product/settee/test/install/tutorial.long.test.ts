@@ -1,4 +1,3 @@
-// covers: settee docs
 /** Follows the whole tutorial from this checkout, and compares the outputs that the page shows. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// covers: settee docs
 /** Checks the tutorial's files against its template. `tutorial.long.test.ts` runs the whole page. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// covers: settee server cluster mq
 import { test } from 'node:test'
 import { crash, deployUnderLoad, rollOver, stopWhileStarting } from './scenario.ts'
 

@@ -1,4 +1,3 @@
-// covers: settee server cluster mq
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { audit } from './audit.ts'

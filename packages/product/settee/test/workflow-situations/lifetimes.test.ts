@@ -1,4 +1,3 @@
-// covers: workflow
 /**
  * Situations that need scopes, deadlines, progress, a reused id or attributes. Each test names the
  * sample of Temporal that has the same need.

@@ -1,4 +1,3 @@
-// covers: workflow
 /** Situations that need requests. Each test names the sample of Temporal that has the same need. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
