@@ -9,14 +9,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { checkEntries } from './pack/entries.ts'
 import { findTestFiles } from './testing/tiers.ts'
-import {
-  checkDeprecatedEntries,
-  checkDocComments,
-  checkEntryImports,
-  checkEntryPoints,
-} from './tidy/api-rules.ts'
-import { checkCompatCode } from './tidy/compat-rules.ts'
-import { checkCycles } from './tidy/cycle-rules.ts'
+import { checkDocComments, checkEntryImports, checkEntryPoints } from './tidy/api-rules.ts'
 import {
   checkLinks,
   checkMachinePaths,
@@ -25,22 +18,12 @@ import {
 } from './tidy/document-rules.ts'
 import { checkGroups } from './tidy/group-rules.ts'
 import {
-  checkBoxes,
-  checkCommitHashes,
-  checkCoreSize,
-  checkManual,
-  checkOldReleases,
-  checkTableCells,
-  checkTitles,
-} from './tidy/manual-rules.ts'
-import {
   checkDependencies,
   checkExports,
   checkReadmes,
   checkRelativeImports,
 } from './tidy/package-rules.ts'
 import { openRepository, type Repository, type Rule } from './tidy/repository.ts'
-import { checkRetiredWords } from './tidy/retired-words.ts'
 import {
   checkErrorCodes,
   checkFileNames,
@@ -50,7 +33,7 @@ import {
   checkPureCores,
 } from './tidy/source-rules.ts'
 import { checkLicenses, checkRegistry } from './tidy/supply-rules.ts'
-import { checkTestFixtures, checkTestImports, checkTestOwners } from './tidy/test-rules.ts'
+import { checkTestFixtures, checkTestImports } from './tidy/test-rules.ts'
 import { checkErrorTexts, checkFileReaders, checkTerminalWriters } from './tidy/text-rules.ts'
 import { rootDirectory, sourceEnvironment, toolCommand } from './tool.ts'
 
@@ -92,24 +75,19 @@ const steps: readonly Step[] = [
       ]
     : []),
   tidy('groups', 'see ARCHITECTURE.md#groups', checkGroups),
-  tidy('cycles', 'move what both files need into a third, or pass an interface', checkCycles),
   tidy('dependencies', 'package.json lists exactly what the code imports', checkDependencies),
   tidy('test imports', 'make it a devDependency of the package', checkTestImports),
   tidy('test fixtures', 'see tools/test-support/README.md', checkTestFixtures),
-  tidy('test owners', 'begin the file with a line such as `// covers: mq tx`', checkTestOwners),
   tidy('relative imports', 'relative imports stay within a package', checkRelativeImports),
   tidy('exports', 'every entry needs its source file and its built names', checkExports),
   tidy('entries', 'run `npm run entries`, then `npm install`', checkEntries),
   tidy('entry points', 'see CONTRIBUTING.md#the-public-api', checkEntryPoints),
   tidy('doc comments', 'tell users what the export is for', checkDocComments),
-  tidy('deprecated entries', 'export it from src/internal.ts instead', checkDeprecatedEntries),
-  tidy('compatibility code', 'see docs/contributing/deprecated-names.md', checkCompatCode),
   tidy('internal imports', 'see CONTRIBUTING.md#the-public-api', checkEntryImports),
   tidy('readmes', 'every package has a README.md', checkReadmes),
   tidy('file names', 'kebab-case, and a word that says what is inside', checkFileNames),
   tidy('test files', 'move it, or add its folder in scripts/testing/tiers.ts', checkTestsAreFound),
   tidy('identifiers', 'use a word that describes the thing', checkIdentifiers),
-  tidy('retired words', 'use the standard term; see CONTRIBUTING.md', checkRetiredWords),
   tidy('private members', 'only @settee/drivers uses those of a driver', checkPrivateMembers),
   tidy('pure cores', 'src/core/ is (state, input, now) -> state and effects', checkPureCores),
   tidy('metrics', 'declare each metric with defineMetrics in src/metrics.ts', checkMetricTables),
@@ -124,17 +102,6 @@ const steps: readonly Step[] = [
   tidy('links', 'change the link or the heading', checkLinks),
   tidy('page paths', 'change the path, or leave a page that points to the new one', checkPagePaths),
   tidy('translations', 'a translation has the headings of its original', checkTranslations),
-  tidy('manual', 'see tools/docs/README.md', checkManual),
-  tidy(
-    'size of the core',
-    'move rare cases to the reference, and reasons to the internals',
-    checkCoreSize,
-  ),
-  tidy('boxes', 'a warning box is only for the loss of data or money', checkBoxes),
-  tidy('table cells', 'use a list or a subsection', checkTableCells),
-  tidy('commit hashes', 'CHANGELOG.md has the version of each release', checkCommitHashes),
-  tidy('old releases', 'move it to docs/reference/upgrades.md', checkOldReleases),
-  tidy('titles', 'say in the title what sets the page apart', checkTitles),
   {
     name: 'reference',
     remedy: 'run `npm run docs:reference`',

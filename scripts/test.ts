@@ -8,16 +8,14 @@
  *
  * `--processes N` runs N test processes at a time; the default is one per core, at most 8, and one
  * more for system and integration tests, which often wait for a timer or another process.
- * `--files LIST` reads the paths of the files to run from LIST, one on each line. `--results FILE`
- * appends a JSON line for each test file.
+ * `--record` writes the durations of the files to testing/durations.json, by which later runs are planned.
  */
 import './answer-help.ts'
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { appendFileRecords, type FileRecord } from './testing/results-file.ts'
-import { planJobs, readDurations } from './testing/schedule.ts'
+import { planJobs, readDurations, recordDurations } from './testing/schedule.ts'
 import { useTemporaryFolder } from './testing/temporary-folder.ts'
 import { defaultLimits, runTestFiles, TestRunStopped, type FileResult } from './testing/test-run.ts'
 import { findTestFiles, selectFiles, tierCommands, type Tier } from './testing/tiers.ts'
@@ -30,8 +28,7 @@ const { values: flags, positionals: words } = parseArgs({
   options: {
     tier: { type: 'string', default: 'unit' },
     processes: { type: 'string' },
-    files: { type: 'string' },
-    results: { type: 'string' },
+    record: { type: 'boolean', default: false },
   },
   allowPositionals: true,
 })
@@ -47,10 +44,8 @@ if (!Number.isInteger(processLimit) || processLimit < 1) {
 if (!Object.hasOwn(tierCommands, flags.tier)) {
   refuse(`there is no tier "${flags.tier}"; choose one of: ${Object.keys(tierCommands).join(', ')}`)
 }
-const listed =
-  flags.files === undefined ? undefined : readFileSync(flags.files, 'utf8').split(/\r?\n/)
-const candidates = findTestFiles().filter((file) => listed?.includes(file) ?? true)
-const { files, problems } = selectFiles(candidates, flags.tier as Tier, words)
+const allFiles = findTestFiles()
+const { files, problems } = selectFiles(allFiles, flags.tier as Tier, words)
 if (problems.length > 0) refuse(problems.join('\n'))
 if (files.length === 0) refuse(`the tier "${flags.tier}" has no test file`)
 
@@ -65,14 +60,8 @@ if (isSlowerTier) {
 const { ServerProvider } = await import('@settee/databases/shared')
 const databases = new ServerProvider()
 const ended: FileResult[] = []
-/** When each file that is running has started, in ms. */
-const running = new Map<string, number>()
 for (const signal of ['SIGINT', 'SIGTERM']) {
   process.on(signal, () => {
-    const stopped = { passed: 0, failed: 0, skipped: 0, isStopped: true } as const
-    for (const [file, startMs] of running) {
-      keepResults([{ ...stopped, file, durationMs: performance.now() - startMs }])
-    }
     for (const report of ended.flatMap((result) => result.reports)) console.log(`\nFAIL ${report}`)
     console.log(`\nStopped by ${signal} after ${ended.length} of ${files.length} files.`)
     process.exit(1)
@@ -83,6 +72,7 @@ try {
     planJobs(files, readDurations(), (file) => readFileSync(join(rootDirectory, file), 'utf8')),
   )
   await databases.stop()
+  if (flags.record) recordDurations(ended, allFiles)
   process.exitCode = summarize(ended)
 } catch (error) {
   if (!(error instanceof TestRunStopped)) throw error
@@ -99,26 +89,11 @@ function refuse(reason: string): never {
 
 async function runJobs(waiting: string[][]): Promise<void> {
   async function work(): Promise<void> {
-    for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) await runJob(job)
+    for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) {
+      await runTestFiles(job, printProgress, defaultLimits, (child) => databases.serve(child))
+    }
   }
   await Promise.all(Array.from({ length: processLimit }, work))
-}
-
-/** A failure is kept at once. A success must wait, because the process can still fail to end. */
-async function runJob(job: readonly string[]): Promise<void> {
-  function onFile(result: FileResult): void {
-    running.delete(result.file)
-    const next = job[job.indexOf(result.file) + 1]
-    if (next !== undefined) running.set(next, performance.now())
-    if (result.failed > 0) keepResults([result])
-    printProgress(result)
-  }
-  running.set(job[0]!, performance.now())
-  keepResults(await runTestFiles(job, onFile, defaultLimits, (child) => databases.serve(child)))
-}
-
-function keepResults(records: readonly FileRecord[]): void {
-  if (flags.results !== undefined) appendFileRecords(flags.results, records)
 }
 
 function printProgress(result: FileResult): void {

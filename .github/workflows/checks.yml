@@ -1,4 +1,4 @@
-# The short form of the checks for each push. This workflow has not yet run on GitHub.
+# The steps of .ci/run for each push. This workflow has not yet run on GitHub.
 name: Checks
 
 on:
@@ -13,13 +13,13 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  shard:
+  step:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        shard: [1, 2, 3, 4, 5, 6, 7, 8]
+        name: [check, integration, interop, plain-machine, sim, system, unit]
     container:
       # The checks install Debian's packages, and create network namespaces.
       image: node:22-bookworm
@@ -42,4 +42,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: bash .ci/run --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+      - run: bash .ci/run ${{ matrix.name }}

@@ -1,5 +1,5 @@
-# The long form of the checks, every night. This workflow has not yet run on GitHub.
-# It omits Kubernetes, which needs cgroup v1; run that check on another machine before a release.
+# The long jobs of .ci/run, every night. This workflow has not yet run on GitHub.
+# It omits Kubernetes, which needs cgroup v1; run that job on another machine before a release.
 name: Nightly
 
 on:
@@ -11,13 +11,26 @@ permissions:
   contents: read
 
 jobs:
-  shard:
+  job:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
+        name:
+          - bench-calls
+          - bench-data
+          - bench-work
+          - command
+          - databases
+          - kills
+          - mutants-transactions
+          - mutants-work
+          - packages
+          - peers
+          - releases
+          - seeds
+          - server
     container:
       # The checks install Debian's packages, and create network namespaces.
       image: node:22-bookworm
@@ -40,24 +53,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: bash .ci/run --long --except 'interop kubernetes' --minutes 220 --shard ${{ matrix.shard }}/${{ strategy.job-total }}
-      - uses: actions/upload-artifact@v4
-        if: ${{ !cancelled() }}
-        with:
-          name: results-${{ matrix.shard }}-${{ github.run_attempt }}
-          path: .ci/results/local.jsonl
-          include-hidden-files: true
-
-  status:
-    needs: shard
-    if: ${{ !cancelled() }}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 20
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      - uses: actions/download-artifact@v5
-        with:
-          path: .ci/results
-      - run: bash .ci/run --long --except 'interop kubernetes' --status
+      - run: bash .ci/run ${{ matrix.name }}

@@ -18,7 +18,6 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
-import type { Shard } from '../../scripts/shard.ts'
 
 export interface BenchOptions {
   /** Short warm-up and measurement: shows that a bench works, not how fast things are. */
@@ -27,24 +26,18 @@ export interface BenchOptions {
    * The cases named on the command line, for a benchmark whose cases can run alone. Default: none.
    */
   readonly cases?: readonly string[]
-  /** The part of the usual cases to run. Default: all. */
-  readonly shard?: Shard
 }
 
 /** Returns the requested cases, or else `usual`. Throws for a case that is not in `all`. */
 export function casesOf(
-  { cases = [], shard }: BenchOptions,
+  { cases = [] }: BenchOptions,
   all: readonly string[],
   usual: readonly string[] = all,
 ): readonly string[] {
   const unknown = cases.find((name) => !all.includes(name))
   if (unknown !== undefined)
     throw new Error(`There is no case "${unknown}"; choose one of: ${all.join(', ')}.`)
-  if (cases.length > 0) return cases
-  if (shard === undefined) return usual
-  if (shard.number > usual.length) throw new Error(`The shard ${shard.number} has no case.`)
-  // `--against` copies this file out of the repository, so it cannot import `itemsOfShard`.
-  return usual.filter((_, index) => index % shard.count === shard.number - 1)
+  return cases.length > 0 ? cases : usual
 }
 
 /** A metric's unit, and whether a higher value is the better one. */

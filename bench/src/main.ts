@@ -2,7 +2,6 @@
  * `npm run bench -- NAME [CASE…] [--quick] [--json FILE]`: runs one benchmark, prints its table,
  * and writes its rows as JSON lines. Without NAME it lists the benchmarks.
  *
- *     --shard I/N           runs only that part of the usual cases, if the benchmark has cases
  *     --against RELEASE     compares the working tree with a release or a git commit, not with peers
  *     --candidate RELEASE   with --against: takes the place of the working tree
  *     --starts N            with --against: how often all processes start anew; default 8
@@ -16,7 +15,6 @@ import { cpus, loadavg } from 'node:os'
 import { parseArgs } from 'node:util'
 import { messageOf } from '@settee/kit'
 import { loadProgram } from '../../scripts/programs.ts'
-import { parseShard } from '../../scripts/shard.ts'
 import type { CompareOptions } from './against/compare.ts'
 import { formatTable, type BenchOptions, type Row } from './harness.ts'
 
@@ -40,21 +38,18 @@ async function main(): Promise<void> {
     options: {
       quick: { type: 'boolean', default: false },
       json: text,
-      shard: text,
       against: text,
       candidate: text,
       starts: text,
     },
     allowPositionals: true,
   })
-  const { quick, json, shard, against, candidate, starts } = values
+  const { quick, json, against, candidate, starts } = values
   const [name = '', ...cases] = positionals
   if (against === undefined && (candidate ?? starts) !== undefined)
     throw new Error('--candidate and --starts need --against')
-  if (shard !== undefined && (against !== undefined || cases.length > 0))
-    throw new Error('--shard excludes --against and named cases')
   const rows = await (against === undefined
-    ? runWithPeers(name, { quick, cases, ...(shard !== undefined && { shard: parseShard(shard) }) })
+    ? runWithPeers(name, { quick, cases })
     : runAgainst(name, { quick, cases, against, candidate, starts }))
   if (json !== undefined) {
     await writeFile(json, rows.map((row) => `${JSON.stringify(row)}\n`).join(''))

@@ -6,10 +6,6 @@ export interface Suite {
   readonly testSets: Readonly<Record<string, () => Promise<TestSet>>>
   /** The test sets that `--short` runs. Default: all. */
   readonly shortTestSets?: readonly string[]
-  /** Whether it runs tests from clones of other repositories, which `.ci/run` does not have. */
-  readonly needsClones?: boolean
-  /** Whether only `.ci/run --long` runs it. */
-  readonly isLongOnly?: boolean
   /** Whether the test sets measure time and must run one after the other. */
   readonly runsInTurn?: boolean
   /** A run that takes longer has hung. Default 30. */

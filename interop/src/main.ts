@@ -7,13 +7,12 @@
  * originals send and store as fixtures, which the tests replay. `--short` is the form of `.ci/run`,
  * with fewer repetitions; interop/README.md lists what it omits. `--all` adds the checks that
  * take minutes. `--jaeger FILE` names a Jaeger 2 binary to test against. `--build` only downloads
- * and builds the peers, and runs no check. `--shard I/N` runs only that part of the test sets.
+ * and builds the peers, and runs no check.
  */
 import '../../scripts/answer-help.ts'
 import { parseArgs } from 'node:util'
 import { messageOf } from '@settee/kit'
 import { loadProgram } from '../../scripts/programs.ts'
-import { itemsOfShard, parseShard } from '../../scripts/shard.ts'
 import type { TestSet, TestSetOptions, Suite } from './harness-suite.ts'
 import { Report } from './harness-report.ts'
 
@@ -38,7 +37,6 @@ async function main(): Promise<number> {
       short: { type: 'boolean', default: false },
       build: { type: 'boolean', default: false },
       capture: { type: 'boolean', default: false },
-      shard: { type: 'string' },
       jaeger: { type: 'string', default: '' },
       suites: { type: 'string', default: '' },
     },
@@ -48,9 +46,7 @@ async function main(): Promise<number> {
   const suite = await loadProgram<Suite>('interop', suiteName)
   const { testSets: all, runsInTurn = false, timeoutMinutes = 30 } = suite
   const defaultNames = (values.short ? suite.shortTestSets : undefined) ?? Object.keys(all)
-  const shard = parseShard(values.shard)
-  const names = testSetName === undefined ? itemsOfShard(defaultNames, shard) : [testSetName]
-  if (names.length === 0) throw new Error(`The shard ${values.shard} has no test set.`)
+  const names = testSetName === undefined ? defaultNames : [testSetName]
   const testSets = await Promise.all(names.map((name) => choose(all, name)()))
   for (const testSet of testSets) await testSet.build?.(values)
   if (values.build) return 0

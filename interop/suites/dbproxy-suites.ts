@@ -23,7 +23,6 @@ const knownDifferences: Readonly<Record<string, string>> = {
   'test-pool-disconnect.test.mts': 'KILL is refused together with another statement',
 }
 
-export const needsClones = true
 export const runsInTurn = true
 export const timeoutMinutes = 60
 

@@ -1,7 +1,6 @@
 /** `npm run interop -- drivers`: the drivers' own tests, with AT mode around them. */
 import type { Suite } from '@settee/interop/suite'
 
-export const needsClones = true
 export const runsInTurn = true
 export const timeoutMinutes = 60
 

@@ -1,9 +1,7 @@
 /** `npm run interop -- kubernetes`: the images, the Helm chart and the shop on a real Kubernetes. */
 import type { Suite } from '@settee/interop/suite'
 
-export const isLongOnly = true
-
-/** Each starts a cluster of its own. Together they are too long for one check of `.ci/run`. */
+/** Each starts a cluster of its own. */
 export const testSets: Suite['testSets'] = {
   shop: async () => (await import('./kubernetes/run.ts')).createTestSet(['postgres']),
   others: async () =>

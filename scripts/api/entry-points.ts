@@ -1,7 +1,6 @@
 /** The entry points of the published packages, and what they export. */
 import { posix } from 'node:path'
 import { Declarations, type Declaration } from '../../releases/src/names/declarations.ts'
-import { decodeNames } from '../../releases/src/names/names.ts'
 import { supportedEntries } from '../pack/supported-entries.ts'
 import { workspacesOf, type Repository } from '../tidy/repository.ts'
 
@@ -48,19 +47,4 @@ export function listSupportedEntries({ entryPoints }: PublicApi): EntryPoint[] {
   return Object.keys(supportedEntries).flatMap((name) =>
     entryPoints.filter(({ specifier }) => specifier === name),
   )
-}
-
-/** The entry points that a release has published, each with the names that it exported. */
-export function readReleasedEntries(repository: Repository): Map<string, Set<string>> {
-  const released = new Map<string, Set<string>>()
-  for (const path of repository.files) {
-    if (!/^releases\/fixtures\/[^/]+\/names[^/]*\.json$/.test(path)) continue
-    const { entries = [], values = [], types = [] } = decodeNames(repository.read(path)!)
-    for (const line of [...entries, ...values, ...types]) {
-      const [entry, name] = line.split(' ') as [string, string?]
-      const names = released.get(entry) ?? new Set()
-      released.set(entry, name === undefined ? names : names.add(name))
-    }
-  }
-  return released
 }

@@ -6,8 +6,6 @@
  *
  * `--jobs N` tries N mutants at a time; the default is one per processor. `--verbose` names the
  * test that detected each mutant. A package's mutants.json can define further targets.
- * `--shard I/N` tries only that part of the mutants, and fails if it alone has too many survivors
- * for the whole run; `.ci/run` adds up the survivors of all shards.
  *
  * Each surviving mutant is printed. It means that a test is missing, that the code is unnecessary,
  * or that no test can detect it; list the last kind under "accepted" in mutants.json.
@@ -15,7 +13,6 @@
 import '../answer-help.ts'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { itemsOfShard, parseShard } from '../shard.ts'
 import { useTemporaryFolder } from '../testing/temporary-folder.ts'
 import { openRepository } from '../tidy/repository.ts'
 import { rootDirectory } from '../tool.ts'
@@ -53,7 +50,6 @@ async function main(): Promise<boolean> {
       count: { type: 'string', default: '200' },
       seed: { type: 'string', default: '1' },
       jobs: { type: 'string', default: String(availableParallelism()) },
-      shard: { type: 'string' },
       verbose: { type: 'boolean', default: false },
     },
     allowPositionals: true,
@@ -65,8 +61,7 @@ async function main(): Promise<boolean> {
   const repository = openRepository(rootDirectory)
   const mutants = packages.flatMap((name) => findMutants(repository, name))
   const reasons = findReasons(acceptedSurvivors, packages, mutants)
-  const ofAllShards = drawMutants(mutants, count, values.seed)
-  const drawn = itemsOfShard(ofAllShards, parseShard(values.shard))
+  const drawn = drawMutants(mutants, count, values.seed)
   console.log(`${drawn.length} of ${mutants.length} mutants of ${packages.join(', ')}`)
 
   useTemporaryFolder()
@@ -92,7 +87,7 @@ async function main(): Promise<boolean> {
     if (triedCount % progressEvery === 0) console.log(`${triedCount} of ${drawn.length}`)
     return caught?.outcome ?? 'passed'
   })
-  return summarize(outcomes, maxSurvivorsOf(ofAllShards.length))
+  return summarize(outcomes, maxSurvivorsOf(drawn.length))
 }
 
 function parseCount(option: string, text: string): number {

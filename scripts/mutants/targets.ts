@@ -8,8 +8,6 @@ import type { Mutant } from './draw.ts'
 export interface Target {
   /** Whether a run without names includes it. */
   readonly isDefault?: boolean
-  /** The seed with which `.ci/run --long` runs it; without one, that run leaves it out. */
-  readonly longSeed?: number
   /** A regular expression for the paths of the mutated files and their tests. Default: `src/core/`. */
   readonly core?: string
   /** Test files of other packages that also count, from the root of the repository. */

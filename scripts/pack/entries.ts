@@ -9,7 +9,7 @@
  */
 import { isInternalEntry } from '../api/entry-points.ts'
 import {
-  isGeneratedFile,
+  entryFolder,
   type Manifest,
   type Problem,
   type Repository,
@@ -40,7 +40,9 @@ export function deriveManifests(repository: Repository): Map<string, string> {
 export function checkEntries(repository: Repository): Problem[] {
   const derived = new Map([...deriveManifests(repository), ...deriveEntryFiles(repository)])
   const stale = [...derived].filter(([path, text]) => repository.read(path) !== text)
-  const extra = repository.files.filter((path) => isGeneratedFile(path) && !derived.has(path))
+  const extra = repository.files.filter(
+    (path) => path.startsWith(`${entryFolder}/`) && !derived.has(path),
+  )
   return [...stale.map(([path]) => path), ...extra].map((path) => `${path} is out of date`)
 }
 

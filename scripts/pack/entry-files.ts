@@ -5,13 +5,12 @@
  * Installing and packing run this file, so it needs neither git nor a development dependency.
  */
 import { join, posix } from 'node:path'
-import type { Repository } from '../tidy/repository.ts'
+import { entryFolder, type Repository } from '../tidy/repository.ts'
 import { rootDirectory } from '../tool.ts'
 import { writeFolder } from './folders.ts'
 import { openManifests, packagesOf } from './packages.ts'
 
 const mainFolder = 'packages/product/settee'
-const entryFolder = `${mainFolder}/src/entries`
 
 if (import.meta.main) writeEntryFiles()
 

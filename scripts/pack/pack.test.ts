@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import type { Repository } from '../tidy/repository.ts'
 import { checkEntries, deriveManifests } from './entries.ts'
-import { deriveEntryFiles, tableFile, writeEntryFiles } from './entry-files.ts'
+import { deriveEntryFiles, writeEntryFiles } from './entry-files.ts'
 import { listFiles, writeFolder } from './folders.ts'
 import { readPackages } from './packages.ts'
 import { rewriteSpecifiers } from './specifiers.ts'
@@ -36,7 +36,6 @@ function manifests(txRange: string): Map<string, string> {
     version: '1.0.0',
     exports: {
       './sqlite': { default: './dist/sqlite.js' },
-      './old': { '@settee/source': './src/deprecated-entries/old.ts' },
       './web': { '@settee/source': './web.ts' },
     },
     dependencies: { valibot: '1.0.0' },
@@ -49,7 +48,6 @@ function manifests(txRange: string): Map<string, string> {
   }
   return new Map([
     ['package.json', '{}'],
-    [tableFile, '{}'],
     ['packages/transactions/at/package.json', JSON.stringify(at)],
     ['packages/product/settee/package.json', '{"name":"settee"}'],
     ['packages/transactions/tx/package.json', JSON.stringify(tx)],
@@ -82,54 +80,23 @@ test('the check names a re-export that is missing or left over', () => {
   ])
 })
 
-const oldEntry = 'packages/transactions/at/src/deprecated-entries/old.ts'
-
-function withTable(table: string): Map<string, string> {
-  return manifests('1.0.0').set(tableFile, table)
-}
-
-test('a row of the table becomes a file that marks each name as deprecated', () => {
-  const table = `
-    '@settee/at/old':
-      ./src/compat/members.ts:
-      ./src/a.ts: type A, current as released
-      '@settee/tx': b -> settee/tx`
-  assert.equal(
-    deriveEntryFiles(repositoryOf(withTable(table))).get(oldEntry),
-    `// Written by \`npm run entries\` from ${tableFile}.
-import '../compat/members.ts'
-export {
-  /** @deprecated Not part of the supported API. */
-  type A,
-  /** @deprecated Not part of the supported API. Renamed to \`current\`. */
-  current as released,
-} from '../a.ts'
-export {
-  /** @deprecated Import it from \`settee/tx\`. */
-  b,
-} from '@settee/tx'
-`,
-  )
-})
-
-test('a missing comma is refused, and so is a row that would overwrite an ordinary file', () => {
-  const derive = (table: string) => () => deriveEntryFiles(repositoryOf(withTable(table)))
-  assert.throws(derive("'@settee/at/old': { ./a.ts: a b }"), /invalid name "a b"/)
-  assert.throws(derive("'@settee/at/web': { ./a.ts: a }"), /lists @settee\/at\/web/)
-})
-
 test('writing deletes a left-over entry file, and does not touch a current one', () => {
   using root = mkdtempDisposableSync(join(tmpdir(), 'entries-'))
-  const leftOver = 'packages/transactions/tx/src/deprecated-entries/gone.ts'
-  writeFolder(root.path, withTable("'@settee/at/old': { ./a.ts: a }").set(leftOver, ''))
+  const entry = 'packages/product/settee/src/entries/at/sqlite.ts'
+  const leftOver = 'packages/product/settee/src/entries/gone.ts'
+  const files = manifests('1.0.0')
+  writeFolder(
+    root.path,
+    new Map([...files, ...deriveManifests(repositoryOf(files)), [leftOver, '']]),
+  )
   writeEntryFiles(root.path)
   assert.deepEqual(
     listFiles(root.path).filter((path) => path.endsWith('.ts')),
-    [oldEntry],
+    [entry],
   )
-  utimesSync(join(root.path, oldEntry), 1, 1)
+  utimesSync(join(root.path, entry), 1, 1)
   writeEntryFiles(root.path)
-  assert.equal(statSync(join(root.path, oldEntry)).mtimeMs, 1000)
+  assert.equal(statSync(join(root.path, entry)).mtimeMs, 1000)
 })
 
 test('two ranges of one dependency are refused', () => {

@@ -1,9 +1,9 @@
 /**
  * `npm run sim -- NAME [--seeds N] [--seed S] [--mutant NAME] [--workers N]`: simulates a whole
  * system from seeds. Without `--seeds` it runs the one seed S; with it, N seeds starting at S or 1.
- * `--seeds short` and `--seeds long` are the counts of `.ci/run` and `.ci/run --long`. Without
- * `--seed`, a long run starts at a random seed, which it prints first. `--shard I/N` runs only that
- * part of the seeds. The last line is `N passed, N failed`. Without NAME it lists the simulations.
+ * `--seeds short` and `--seeds long` are the counts of `.ci/run` and of its job `seeds`. Without
+ * `--seed`, a long run starts at a random seed, which it prints first. The last line is
+ * `N passed, N failed`. Without NAME it lists the simulations.
  */
 import '../answer-help.ts'
 import { randomInt } from 'node:crypto'
@@ -12,7 +12,6 @@ import { parseArgs } from 'node:util'
 import { messageOf } from '@settee/kit'
 import type { Simulation } from '@settee/sim/simulation'
 import { loadProgram } from '../programs.ts'
-import { parseShard, rangeOfShard } from '../shard.ts'
 
 const defaultSeedCounts = { short: 100, long: 2000 } as const
 /** The generators use 32 bits of a seed, so this limit keeps all seeds of a run distinct. */
@@ -33,20 +32,16 @@ async function main(): Promise<boolean> {
       seed: { type: 'string' },
       mutant: { type: 'string' },
       workers: { type: 'string' },
-      shard: { type: 'string' },
     },
     allowPositionals: true,
   })
   const simulation = await loadProgram<Simulation>('sim', positionals[0])
   const isRandom = values.seeds === 'long' && values.seed === undefined
-  const start = isRandom ? randomInt(1, maxRandomSeed) : (readCount('seed', values.seed) ?? 1)
-  const total =
+  const firstSeed = isRandom ? randomInt(1, maxRandomSeed) : (readCount('seed', values.seed) ?? 1)
+  const seedCount =
     values.seeds === 'short' || values.seeds === 'long'
       ? (simulation.seedCounts ?? defaultSeedCounts)[values.seeds]
       : (readCount('seeds', values.seeds) ?? (values.seed === undefined ? 100 : 1))
-  const { offset, length: seedCount } = rangeOfShard(total, parseShard(values.shard))
-  if (seedCount === 0) throw new Error(`the shard ${values.shard} has none of the ${total} seeds`)
-  const firstSeed = start + offset
   const workerCount = readCount('workers', values.workers) ?? availableParallelism()
   if (isRandom) {
     const mutant = values.mutant === undefined ? '' : ` --mutant ${values.mutant}`

@@ -2,19 +2,19 @@
  * Divides test files into jobs, one process each, and orders the jobs longest first, so that no
  * core is idle at the end of a run.
  *
- * The expected durations are in `durations.json`, which `bash .ci/run --record` rewrites. A missing
+ * The expected durations are in `durations.json`, which `npm test -- --record` rewrites. A missing
  * or outdated entry can make a run longer.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { sharedProcessOf } from './tiers.ts'
 
-/** Seconds by the name of a check, which for a test is its file. */
-export type Durations = Readonly<Record<string, number>>
+/** Seconds by test file. */
+type Durations = Readonly<Record<string, number>>
 
 const durationsFile = join(import.meta.dirname, 'durations.json')
 
-/** Test files outside the long tier are not recorded if they take less time, in seconds. */
+/** Test files are not recorded if they take less time, in seconds. */
 const minRecordedSeconds = 2
 
 /** The assumed duration of a file that is not recorded, in seconds. */
@@ -61,20 +61,15 @@ export function readDurations(): Durations {
   return JSON.parse(readFileSync(durationsFile, 'utf8')) as Durations
 }
 
-/** Replaces the entries that `measured` has, and drops those of checks that no longer exist. */
+/** Replaces the entries of the measured files, and drops those of files that no longer exist. */
 export function recordDurations(
-  measured: ReadonlyMap<string, number>,
-  allNames: ReadonlySet<string>,
+  measured: readonly { readonly file: string; readonly durationMs: number }[],
+  allFiles: readonly string[],
 ): void {
-  const before = readDurations()
-  const entries = [...allNames]
-    .toSorted()
-    .map((name) => [name, Math.round(measured.get(name) ?? before[name] ?? 0)] as const)
-    .filter(([name, seconds]) => seconds >= minRecordedSeconds || !isQuickByDefault(name))
-    .filter(([name]) => measured.has(name) || name in before)
+  const seconds = { ...readDurations() }
+  for (const { file, durationMs } of measured) seconds[file] = Math.round(durationMs / 1000)
+  const entries = allFiles
+    .map((file) => [file, seconds[file] ?? 0] as const)
+    .filter(([, value]) => value >= minRecordedSeconds)
   writeFileSync(durationsFile, `${JSON.stringify(Object.fromEntries(entries), undefined, 2)}\n`)
-}
-
-function isQuickByDefault(name: string): boolean {
-  return name.includes('.test.ts') && !name.includes('.long.test.ts')
 }

@@ -1,16 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { supportedEntries } from '../pack/supported-entries.ts'
-import {
-  checkDeprecatedEntries,
-  checkDocComments,
-  checkEntryImports,
-  checkEntryPoints,
-} from './api-rules.ts'
+import { checkDocComments, checkEntryImports, checkEntryPoints } from './api-rules.ts'
 import type { Rule } from './repository.ts'
 
 const rpc = 'packages/calls/rpc'
-const aliases = `${rpc}/src/deprecated-entries/frames.ts`
 
 function manifest(name: string, entries: Record<string, string>): string {
   const exports = Object.entries(entries).map(([key, file]) => [key, { '@settee/source': file }])
@@ -20,7 +14,6 @@ function manifest(name: string, entries: Record<string, string>): string {
 function rpcManifest(more: Record<string, string> = {}): string {
   return manifest('@settee/rpc', {
     '.': './src/index.ts',
-    './frames': './src/deprecated-entries/frames.ts',
     './internal': './src/frames.ts',
     ...more,
   })
@@ -43,8 +36,6 @@ const valid: Record<string, string> = {
   [`${rpc}/src/serve.ts`]:
     "/** The file. */\nimport 'node:net'\n\n/** Serves. */\nexport function serve() {}\n",
   [`${rpc}/src/frames.ts`]: 'export const encode = 1\nexport const decode = 2\n',
-  [aliases]: "export {\n  /** @deprecated No. */\n  encode,\n} from '../frames.ts'",
-  'releases/fixtures/1/names.json': JSON.stringify({ values: { '@settee/rpc/frames': 'encode' } }),
 }
 
 function problemsOf(rule: Rule, changes: Record<string, string> = {}): string {
@@ -52,13 +43,8 @@ function problemsOf(rule: Rule, changes: Record<string, string> = {}): string {
   return rule({ files: Object.keys(texts).toSorted(), read: (path) => texts[path] }).join('\n')
 }
 
-test('supported, internal and released entry points pass', () => {
-  for (const rule of [
-    checkEntryPoints,
-    checkDocComments,
-    checkDeprecatedEntries,
-    checkEntryImports,
-  ])
+test('supported and internal entry points pass', () => {
+  for (const rule of [checkEntryPoints, checkDocComments, checkEntryImports])
     assert.equal(problemsOf(rule), '')
 })
 
@@ -78,27 +64,6 @@ for (const [title, rule, path, text, problem] of [
     /serve of settee\/rpc has no doc comment$/,
   ],
   [
-    'a new export of a deprecated entry point',
-    checkDeprecatedEntries,
-    aliases,
-    "export {\n  /** @deprecated No. */\n  decode,\n} from '../frames.ts'",
-    /frames is deprecated, but has the new export decode$/,
-  ],
-  [
-    'an export of a deprecated entry point without its tag',
-    checkDeprecatedEntries,
-    aliases,
-    "/** The file. */\nexport { encode } from '../frames.ts'",
-    /"encode" is not marked @deprecated$/,
-  ],
-  [
-    'a deprecated entry point that is an ordinary file',
-    checkDeprecatedEntries,
-    `${rpc}/package.json`,
-    rpcManifest({ './frames': './src/serve.ts' }),
-    /its file belongs in deprecated-entries/,
-  ],
-  [
     'a package that imports the public entry point of another',
     checkEntryImports,
     `${rpc}/src/a.ts`,
@@ -113,7 +78,7 @@ for (const [title, rule, path, text, problem] of [
     /^[^\n]*imports @settee\/at\/internal\/mysql: [^\n]*$/,
   ],
   [
-    'a page of the manual that imports a deprecated entry point',
+    'a page of the manual that imports an unsupported entry point',
     checkEntryImports,
     'docs/guides/a.md',
     "import { serve } from 'settee/rpc'\nimport { encode } from 'settee/rpc/frames'",

@@ -4,32 +4,22 @@ import {
   isInternalEntry,
   listSupportedEntries,
   readPublicApi,
-  readReleasedEntries,
   summaryOf,
 } from '../api/entry-points.ts'
 import { supportedEntries } from '../pack/supported-entries.ts'
-import {
-  isAliasFile,
-  isGeneratedFile,
-  isTestFile,
-  packageFiles,
-  type Problem,
-  type Repository,
-} from './repository.ts'
-import { blankNonCode, importsOf, packageOf } from './source-text.ts'
+import { isTestFile, packageFiles, type Problem, type Repository } from './repository.ts'
+import { packageOf, parseSource } from './source-text.ts'
 
 const listFile = 'scripts/pack/supported-entries.ts'
 const maxSupportedEntries = 70
 
-/** Each entry point is supported, internal, or kept for an earlier release. */
+/** Each entry point is supported or internal. */
 export function checkEntryPoints(repository: Repository): Problem[] {
-  const released = readReleasedEntries(repository)
   const specifiers = readPublicApi(repository).entryPoints.map(({ specifier }) => specifier)
   const listed = Object.keys(supportedEntries)
   return [
     ...specifiers
       .filter((name) => !isInternalEntry(name) && summaryOf(name) === undefined)
-      .filter((name) => !released.has(name))
       .map((name) => `${name} is not in ${listFile}: list it, or put it below /internal`),
     ...listed
       .filter((name) => !specifiers.includes(name))
@@ -53,48 +43,6 @@ export function checkDocComments(repository: Repository): Problem[] {
   )
 }
 
-/** A deprecated entry point exports only released names, and marks each of them as deprecated. */
-export function checkDeprecatedEntries(repository: Repository): Problem[] {
-  const api = readPublicApi(repository)
-  const released = readReleasedEntries(repository)
-  const added = api.entryPoints
-    .filter(({ specifier }) => isDeprecatedEntry(specifier, released))
-    .flatMap((entryPoint) => {
-      const { specifier, file } = entryPoint
-      const names = [...api.exportsOf(entryPoint).keys()]
-      return [
-        ...(isGeneratedFile(file) || names.length === 0
-          ? []
-          : [`${specifier} is not supported, so its file belongs in deprecated-entries/`]),
-        ...names
-          .filter((name) => !released.get(specifier)!.has(name))
-          .map((name) => `${specifier} is deprecated, but has the new export ${name}`),
-      ]
-    })
-  const unmarked = packageFiles(repository)
-    .filter((path) => path.includes('/deprecated-entries/') && !isTestFile(path))
-    .flatMap((path) => findUnmarkedExports(path, repository.read(path)!))
-  return [...added, ...unmarked]
-}
-
-function isDeprecatedEntry(specifier: string, released: ReadonlyMap<string, unknown>): boolean {
-  return released.has(specifier) && !isInternalEntry(specifier) && !summaryOf(specifier)
-}
-
-/** TypeScript honours the tag on a name in the braces or on a declaration, but not on `export *`. */
-function findUnmarkedExports(path: string, source: string): Problem[] {
-  const marker = 'deprecated!'
-  const marked = source.replaceAll(/\/\*\*(?:(?!\*\/)[^])*@deprecated[^]*?\*\/\s*/g, marker)
-  const code = blankNonCode(marked, false)
-  const listed = [...code.matchAll(/\bexport (?:type )?\{([^}]*)\}/g)].flatMap(([, names]) =>
-    names!.split(',').map((name) => name.trim()),
-  )
-  const declared = code.match(/(?:deprecated!)?\bexport (?:\*|(?!type \{)[a-z]+ \w+)/g) ?? []
-  return [...listed, ...declared]
-    .filter((text) => text !== '' && (!text.startsWith(marker) || text.endsWith('*')))
-    .map((text) => `${path}: "${text.replace(marker, '')}" is not marked @deprecated`)
-}
-
 /** The packages of the product assemble the others, partly in the way that users do. */
 function findImportProblem(path: string, specifier: string): Problem | undefined {
   if (!specifier.startsWith('@settee/')) return undefined
@@ -114,9 +62,9 @@ function findImportProblem(path: string, specifier: string): Problem | undefined
 export function checkEntryImports(repository: Repository): Problem[] {
   const sources = packageFiles(repository)
     .filter((path) => /^packages(\/[^/]+){2}\/(src|web)\//.test(path))
-    .filter((path) => !isTestFile(path) && !isAliasFile(path) && !path.includes('/src/entries/'))
+    .filter((path) => !isTestFile(path) && !path.includes('/src/entries/'))
     .flatMap((path) =>
-      importsOf(repository.read(path)!).flatMap(
+      parseSource(repository, path).imports.flatMap(
         ({ specifier }) => findImportProblem(path, specifier) ?? [],
       ),
     )

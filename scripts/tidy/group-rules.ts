@@ -1,8 +1,6 @@
 /** The rule about the groups of packages: dependencies and imports point only to earlier groups. */
-import { isPublished } from './package-rules.ts'
 import {
   codeFiles,
-  isAliasFile,
   isTestFile,
   workspacesOf,
   type Manifest,
@@ -10,7 +8,7 @@ import {
   type Repository,
   type Workspace,
 } from './repository.ts'
-import { importsOf, packageOf } from './source-text.ts'
+import { packageOf, parseSource } from './source-text.ts'
 
 /** The folders of `packages/`. A package may import from its own group and from earlier ones. */
 export const groups: readonly string[] = [
@@ -30,7 +28,7 @@ type Ranks = ReadonlyMap<string, number>
 
 /**
  * A package depends on and imports only its own group and earlier ones, and the dependencies have no
- * cycle. Tests, simulations and files of aliases are exempt. Pages in `web/` are compiled into the
+ * cycle. Tests and simulations are exempt. Pages in `web/` are compiled into the
  * console, so they may use its components.
  */
 export function checkGroups(repository: Repository): Problem[] {
@@ -68,21 +66,16 @@ function checkPackage(repository: Repository, workspace: Workspace, ranks: Ranks
     .filter(isLater)
     .map((name) => `${directory} depends on ${name}, which is in a later group`)
   for (const path of codeFiles(repository, directory)) {
-    if (isTestFile(path) || isAliasFile(path) || path.startsWith(`${directory}/sim/`)) continue
-    for (const { specifier } of importsOf(repository.read(path)!)) {
+    if (isTestFile(path) || path.startsWith(`${directory}/sim/`)) continue
+    for (const { specifier } of parseSource(repository, path).imports) {
       const name = packageOf(specifier) ?? ''
       if (name === '@settee/console' && path.startsWith(`${directory}/web/`)) continue
-      const isForAliases = ranks.has(name) && name in (manifest.optionalDependencies ?? {})
       if (isLater(name)) problems.push(`${path} imports ${specifier}, which is in a later group`)
-      else if (isForAliases && isPublished(path, directory, manifest)) {
-        problems.push(`${path} imports ${specifier}, which only a file of aliases may load`)
-      }
     }
   }
   return problems
 }
 
-/** Optional dependencies on Settee's packages serve only files of aliases, so they do not count. */
 function requiredDependencies({ dependencies, peerDependencies }: Manifest): string[] {
   return Object.keys({ ...dependencies, ...peerDependencies })
 }

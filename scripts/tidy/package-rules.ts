@@ -9,7 +9,7 @@ import {
   type Repository,
   type Workspace,
 } from './repository.ts'
-import { importsOf, packageOf } from './source-text.ts'
+import { packageOf, parseSource } from './source-text.ts'
 
 /**
  * Unpublished folders of a package, each with the workspace that runs it. That workspace lists the
@@ -70,7 +70,7 @@ function missingDependencies(
       ...own,
       ...[manifest, root, harnessManifest].flatMap((one) => Object.keys(allDependencies(one))),
     ])
-    for (const { specifier, isTypeOnly } of importsOf(repository.read(path)!)) {
+    for (const { specifier, isTypeOnly } of parseSource(repository, path).imports) {
       const name = packageOf(specifier)
       if (name === undefined) continue
       // Types from Settee's packages need a real dependency; third-party types may be a development
@@ -84,7 +84,7 @@ function missingDependencies(
 }
 
 /** Whether the file is published; users then have only the dependencies that the manifest lists. */
-export function isPublished(path: string, directory: string, manifest: Manifest): boolean {
+function isPublished(path: string, directory: string, manifest: Manifest): boolean {
   const file = posix.relative(directory, path)
   if (manifest.private === true || !file.startsWith('src/') || isTestFile(path)) return false
   return manifest.files?.includes(`!${file}`) !== true
@@ -153,8 +153,8 @@ const unpublished =
 const shared: readonly RegExp[] = [
   /^packages(\/[^/]+){2}\/test\/support\//,
   /^packages\/product\/settee\/src\/commands\.ts$/,
-  /^releases\/src\/names\/(declarations|names)\.ts$/,
-  /^scripts\/(answer-help|checkout-lock|programs|shard|tidy\/repository|api\/.+)\.ts$/,
+  /^releases\/src\/names\/declarations\.ts$/,
+  /^scripts\/(answer-help|checkout-lock|programs|tidy\/repository|api\/.+)\.ts$/,
 ]
 
 /** Benchmarks and interop programs stand above the product, and may use any of its source files. */
@@ -170,7 +170,7 @@ export function checkRelativeImports(repository: Repository): Problem[] {
   const problems: Problem[] = []
   for (const path of codeFiles(repository)) {
     const home = directories.find((directory) => path.startsWith(`${directory}/`)) ?? 'scripts'
-    for (const { specifier } of importsOf(repository.read(path)!)) {
+    for (const { specifier } of parseSource(repository, path).imports) {
       if (!specifier.startsWith('.')) continue
       const target = posix.join(posix.dirname(path), specifier)
       if (target.startsWith(`${home}/`)) continue

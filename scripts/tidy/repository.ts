@@ -47,15 +47,8 @@ export interface Workspace {
   readonly manifest: Manifest
 }
 
-/** The source folders that scripts/pack/entry-files.ts writes, and that git ignores. */
-export const generatedFolders: readonly string[] = [
-  'packages/*/*/{src,web}/deprecated-entries',
-  'packages/product/settee/src/entries',
-]
-
-export function isGeneratedFile(path: string): boolean {
-  return /\/(deprecated-entries|settee\/src\/entries)\//.test(path)
-}
+/** The source folder that scripts/pack/entry-files.ts writes, and that git ignores. */
+export const entryFolder = 'packages/product/settee/src/entries'
 
 /** The repository on disk at `root`. */
 export function openRepository(root: string): Repository {
@@ -65,8 +58,9 @@ export function openRepository(root: string): Repository {
     ['-c', 'safe.directory=*', 'ls-files', '-z', '--cached', '--others', '--exclude-standard'],
     { cwd: root, encoding: 'utf8', maxBuffer: 64 * 2 ** 20 },
   )
-  const patterns = generatedFolders.map((folder) => `${folder}/**`)
-  const generated = globSync(patterns, { cwd: root }).map((path) => path.replaceAll(sep, '/'))
+  const generated = globSync(`${entryFolder}/**`, { cwd: root }).map((path) =>
+    path.replaceAll(sep, '/'),
+  )
   const files = [...new Set([...listing.split('\0'), ...generated])]
     .filter((path) => statSync(join(root, path), { throwIfNoEntry: false })?.isFile() === true)
     .toSorted()
@@ -130,12 +124,4 @@ export function isTestFile(path: string): boolean {
 /** Returns `tx` for a path in `packages/transactions/tx`; undefined outside the packages. */
 export function packageNameOf(path: string): string | undefined {
   return /^packages\/[^/]+\/([^/]+)\//.exec(path)?.[1]
-}
-
-/**
- * Whether the file only keeps the names of earlier releases working. Their code may have moved to
- * any package, so such a file may import from a later group.
- */
-export function isAliasFile(path: string): boolean {
-  return /\/(src|web)\/(compat|deprecated-entries)\//.test(path)
 }

@@ -1,7 +1,7 @@
 /** Rules about source files: names, widths, pure cores, error codes. */
 import { posix } from 'node:path'
 import { codeFiles, isTestFile, packageFiles, type Problem, type Repository } from './repository.ts'
-import { blankNonCode, importsOf } from './source-text.ts'
+import { parseSource } from './source-text.ts'
 
 /** Words that do not describe what a thing does. */
 const bannedWords: readonly string[] = ['util', 'helper', 'common', 'misc']
@@ -52,7 +52,7 @@ export function checkFileNames(repository: Repository): Problem[] {
 export function checkIdentifiers(repository: Repository): Problem[] {
   const problems: Problem[] = []
   for (const path of codeFiles(repository)) {
-    const code = blankNonCode(repository.read(path)!, false)
+    const code = parseSource(repository, path).code
     for (const [index, line] of code.split('\n').entries()) {
       for (const [identifier] of line.matchAll(/[\p{L}_$#][\p{L}\p{N}_$]*/gu)) {
         const word = bannedWordIn(identifier)
@@ -104,10 +104,10 @@ export function checkPureCores(repository: Repository): Problem[] {
   )
   const seen = new Set(waiting)
   for (let path = waiting.shift(); path !== undefined; path = waiting.shift()) {
-    const source = repository.read(path)!
-    const use = impure.exec(blankNonCode(source, false))
+    const { code, imports } = parseSource(repository, path)
+    const use = impure.exec(code)
     if (use !== null) problems.push(`${path} uses ${use[0]}: take it as an argument`)
-    for (const { specifier, isTypeOnly } of importsOf(source)) {
+    for (const { specifier, isTypeOnly } of imports) {
       if (isTypeOnly || pureEntries.has(specifier)) continue
       const target = posix.join(posix.dirname(path), specifier)
       if (specifier.startsWith('.') && repository.files.includes(target)) {
@@ -127,7 +127,7 @@ export function checkErrorCodes(repository: Repository): Problem[] {
   const problems: Problem[] = []
   for (const path of packageFiles(repository)) {
     if (isTestFile(path)) continue
-    const code = blankNonCode(repository.read(path)!, true)
+    const code = parseSource(repository, path).codeAndStrings
     for (const [, name] of code.matchAll(/^\s*(SETTEE_[A-Z0-9_]+):\s*\{/gm)) {
       const owner = owners.get(name!)
       if (owner !== undefined) problems.push(`${path} declares ${name}, as ${owner} does`)
@@ -148,7 +148,7 @@ export function checkPrivateMembers(repository: Repository): Problem[] {
   return packageFiles(repository)
     .filter((path) => driverUsers.test(path) && !isTestFile(path))
     .flatMap((path) => {
-      const code = blankNonCode(repository.read(path)!, false)
+      const code = parseSource(repository, path).code
       const name = code
         .match(/(?<=[\w)\]?!]\.)_[a-z]\w*/g)
         ?.find((member) => !foreignMembers.has(member))
@@ -169,7 +169,7 @@ export function checkMetricTables(repository: Repository): Problem[] {
   return packageFiles(repository)
     .filter((path) => meterUsers.test(path) && !isTestFile(path))
     .flatMap((path) => {
-      const code = blankNonCode(repository.read(path)!, false)
+      const code = parseSource(repository, path).code
       const problems = [...code.matchAll(meterCall)].map(
         ([, method]) => `${path} calls meter.${method} directly: use the table in src/metrics.ts`,
       )

@@ -1,7 +1,6 @@
-/**
- * A simple TypeScript tokenizer for the tidy rules. It finds imports and blanks out comments and
- * strings. It does not parse the grammar, which the repository's formatted files do not require.
- */
+/** What the tidy rules read from a TypeScript file: its imports, and its code without comments. */
+import { parseSync, Visitor, type Span } from 'oxc-parser'
+import type { Repository } from './repository.ts'
 
 export interface Import {
   readonly specifier: string
@@ -9,45 +8,55 @@ export interface Import {
   readonly isTypeOnly: boolean
 }
 
-const tokens = new RegExp(
-  [
-    String.raw`(?<comment>\/\/[^\n]*|\/\*[\s\S]*?\*\/)`,
-    String.raw`(?<template>${'`'}(?:\\[\s\S]|[^${'`'}\\])*${'`'})`,
-    String.raw`(?<text>'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*")`,
-    // A slash starts a regular expression if it does not follow an operand.
-    String.raw`(?<=[=(,:[!&|?{};\n]\s*)` +
-      String.raw`(?<pattern>\/(?![*\/])(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^\/\\\n[])+\/)`,
-  ].join('|'),
-  'g',
-)
-
-/** The source with comments and templates as spaces; strings stay when `keepStrings`. */
-export function blankNonCode(source: string, keepStrings: boolean): string {
-  return source.replaceAll(tokens, (token, ...rest) => {
-    const groups = rest.at(-1) as { text?: string }
-    if (keepStrings && groups.text !== undefined) return token
-    return token.replaceAll(/[^\n]/g, ' ')
-  })
+export interface SourceText {
+  /** Every static and dynamic import, and every re-export. */
+  readonly imports: readonly Import[]
+  /** The source with spaces in place of comments, regular expressions and the text of templates. */
+  readonly codeAndStrings: string
+  /** The same, with spaces in place of strings too. */
+  readonly code: string
 }
 
-/** Every static and dynamic import, and every re-export, of a source. */
-export function importsOf(source: string): Import[] {
-  const code = blankNonCode(source, true)
-  const statements = code.matchAll(
-    /^\s*(?:import|export)(\s+type)?\b[^'"();=]*?\bfrom\s*['"]([^'"]+)['"]/gm,
-  )
-  const bare = code.matchAll(/^\s*import\s*['"]([^'"]+)['"]/gm)
-  const dynamic = code.matchAll(/\bimport\(\s*['"]([^'"]+)['"]\s*\)/g)
-  return [
-    ...[...statements].map(([, type, specifier]) => ({
-      specifier: specifier!,
-      isTypeOnly: type !== undefined,
-    })),
-    ...[...bare, ...dynamic].map(([, specifier]) => ({
-      specifier: specifier!,
-      isTypeOnly: false,
-    })),
-  ]
+/** By the text, because a dozen rules read each file. */
+const parsed = new Map<string, SourceText>()
+
+export function parseSource(repository: Repository, path: string): SourceText {
+  const source = repository.read(path) ?? ''
+  if (!parsed.has(source)) parsed.set(source, parse(path, source))
+  return parsed.get(source)!
+}
+
+function parse(path: string, source: string): SourceText {
+  const { program, comments } = parseSync(path, source)
+  const imports: Import[] = []
+  const strings: Span[] = []
+  const prose: Span[] = [...comments]
+  const add = (specifier: unknown, isTypeOnly: boolean): void => {
+    if (typeof specifier === 'string') imports.push({ specifier, isTypeOnly })
+  }
+  new Visitor({
+    ImportDeclaration: (node) => add(node.source.value, node.importKind === 'type'),
+    ExportAllDeclaration: (node) => add(node.source.value, node.exportKind === 'type'),
+    ExportNamedDeclaration: (node) => add(node.source?.value, node.exportKind === 'type'),
+    ImportExpression: (node) => add('value' in node.source && node.source.value, false),
+    TSImportType: (node) => add(node.source.value, true),
+    TemplateElement: (node) => prose.push(node),
+    JSXText: (node) => strings.push(node),
+    Literal(node) {
+      if ('regex' in node) prose.push(node)
+      else if (typeof node.value === 'string') strings.push(node)
+    },
+  }).visit(program)
+  const codeAndStrings = blank(source, prose)
+  return { imports, codeAndStrings, code: blank(codeAndStrings, strings) }
+}
+
+function blank(source: string, spans: readonly Span[]): string {
+  let text = ''
+  for (const { start, end } of spans.toSorted((a, b) => a.start - b.start)) {
+    text += source.slice(text.length, start) + source.slice(start, end).replaceAll(/[^\n]/g, ' ')
+  }
+  return text + source.slice(text.length)
 }
 
 /**

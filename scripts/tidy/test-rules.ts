@@ -1,9 +1,8 @@
 /** Rules about test files. */
 import { posix } from 'node:path'
-import { declaredOwnersOf, ownerOf } from '../testing/ownership.ts'
 import { tierOf } from '../testing/tiers.ts'
 import { isTestFile, type Problem, type Repository } from './repository.ts'
-import { importsOf, packageOf } from './source-text.ts'
+import { packageOf, parseSource } from './source-text.ts'
 
 /**
  * Unit and system tests must run after a plain `npm ci`, which omits the peer dependencies of
@@ -17,7 +16,7 @@ export function checkTestImports(repository: Repository): Problem[] {
   const testOf = new Map(pending.map((path) => [path, path]))
   const problems: Problem[] = []
   for (const path of pending) {
-    for (const { specifier, isTypeOnly } of importsOf(repository.read(path) ?? '')) {
+    for (const { specifier, isTypeOnly } of parseSource(repository, path).imports) {
       if (isTypeOnly) continue
       const name = packageOf(specifier)
       if (name !== undefined && omitted.has(name))
@@ -42,39 +41,12 @@ function findOmittedPackages(repository: Repository): ReadonlySet<string> {
   return new Set(names)
 }
 
-/** Slow tests here, and the interop programs, start several packages. */
-const spansPackages = /^(packages\/product\/(server|settee)|examples\/shop|releases)\/.*\.test\.ts$/
-const interopProgram = /^interop\/suites\/[^/.]+\.ts$/
-
-/** A check that spans packages names those whose changes `.ci/run --changed` runs it for. */
-export function checkTestOwners(repository: Repository): Problem[] {
-  const javaProjects = repository.files.flatMap(
-    (path) => /^interop\/(java\/[^/]+)\//.exec(path)?.[1] ?? [],
-  )
-  const known = new Set([...repository.files.map(ownerOf), ...javaProjects])
-  return repository.files
-    .filter((path) => path.endsWith('.ts') && !/\/(templates|fixtures)\//.test(path))
-    .flatMap((path) => {
-      const source = repository.read(path)!
-      const owners = declaredOwnersOf(source)
-      if (owners !== undefined) {
-        const unknown = owners.filter((name) => !known.has(name))
-        return unknown.map((name) => `${path} covers "${name}", which does not exist`)
-      }
-      const needsOwners = interopProgram.test(path)
-        ? !/export const (needsClones|isLongOnly) = true/.test(source)
-        : spansPackages.test(path) && tierOf(path) !== 'unit'
-      return needsOwners ? [`${path} names no owners`] : []
-    })
-}
-
 /** A chain of calls from the definition of a control plane to `.start(`. */
 const directStart =
   /\b(createControlPlane\(|createApp\(\{ name: 'settee').*(\n\s*\.use\(.*)*\s*\.start\(/
 const ownUntil = /\bfunction until\b|\bconst until = (async )?[(<]/
-/** The fixtures themselves, programs that a test spawns, and tests of the defaults of a release. */
-const needsNoFixtures =
-  /^(tools\/test-support|scripts)\/|\/(templates|fixtures)\/|-process\.ts$|\/compat\.system\.test\.ts$/
+/** The fixtures themselves, and programs that a test spawns. */
+const needsNoFixtures = /^(tools\/test-support|scripts)\/|\/(templates|fixtures)\/|-process\.ts$/
 
 /** Tests start control planes and poll with the shared fixtures. Only the usual forms are found. */
 export function checkTestFixtures(repository: Repository): Problem[] {

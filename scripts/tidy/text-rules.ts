@@ -1,6 +1,6 @@
 /** Rules about users' text: kit reads it from files, takes it from errors, and makes it printable. */
 import { isTestFile, packageFiles, type Problem, type Repository } from './repository.ts'
-import { blankNonCode } from './source-text.ts'
+import { parseSource } from './source-text.ts'
 
 /** A file with this comment decodes only files that Settee, npm or the kernel has written. */
 const ownFilesMarker = '// tidy: decodes its own files'
@@ -108,5 +108,5 @@ function productCode(repository: Repository): (readonly [path: string, code: str
   return packageFiles(repository)
     .filter((path) => /^packages(\/[^/]+){2}\/src\//.test(path))
     .filter((path) => !isTestFile(path))
-    .map((path) => [path, blankNonCode(repository.read(path)!, true)])
+    .map((path) => [path, parseSource(repository, path).codeAndStrings])
 }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { checkCycles } from './cycle-rules.ts'
 import { checkLinks, checkMachinePaths, checkTranslations } from './document-rules.ts'
 import { checkGroups } from './group-rules.ts'
 import {
@@ -18,7 +17,7 @@ import {
   checkPrivateMembers,
   checkPureCores,
 } from './source-rules.ts'
-import { blankNonCode, importsOf } from './source-text.ts'
+import { parseSource } from './source-text.ts'
 import { checkLicenses, checkRegistry, isAllowedLicense } from './supply-rules.ts'
 import { checkTestFixtures, checkTestImports } from './test-rules.ts'
 import { checkErrorTexts, checkFileReaders, checkTerminalWriters } from './text-rules.ts'
@@ -27,6 +26,10 @@ function fakeRepository(texts: Readonly<Record<string, string>>): Repository {
   const root = { name: 'root', version: '1.0.0', devDependencies: { 'fast-check': '4' } }
   const all: Record<string, string> = { 'package.json': JSON.stringify(root), ...texts }
   return { files: Object.keys(all).toSorted(), read: (path) => all[path] }
+}
+
+function parseText(source: string) {
+  return parseSource(fakeRepository({ 'a.ts': source }), 'a.ts')
 }
 
 function manifest(name: string, more: object = {}): string {
@@ -64,23 +67,6 @@ const cases: readonly Case[] = [
     problems: [/kit\/src\/a\.ts imports @settee\/bolt/, /codecs\/bolt depends on @settee\/tx/],
   },
   {
-    title: 'only a file of aliases may import a later group, or an optional package of ours',
-    rule: checkGroups,
-    texts: {
-      ...readmes('transactions', 'product'),
-      'packages/transactions/tx/package.json': manifest('@settee/tx', {
-        optionalDependencies: { '@settee/at': '1.0.0' },
-      }),
-      'packages/transactions/tx/src/compat/at.ts': "import '@settee/at'\nimport '@settee/server'",
-      'packages/transactions/tx/src/a.ts': "import '@settee/at'",
-      'packages/transactions/at/package.json': manifest('@settee/at', {
-        dependencies: { '@settee/tx': '1.0.0' },
-      }),
-      'packages/product/server/package.json': manifest('@settee/server'),
-    },
-    problems: [/tx\/src\/a\.ts imports @settee\/at, which only a file of aliases may load/],
-  },
-  {
     title: 'a test may import any group, and a page only the console',
     rule: checkGroups,
     texts: {
@@ -108,26 +94,6 @@ const cases: readonly Case[] = [
       'packages/work/b/package.json': manifest('b', { dependencies: { a: '1.0.0' } }),
     },
     problems: [/a -> b -> a is a cycle/],
-  },
-  {
-    title: 'a cycle is reported once, also through a type or a dynamic import',
-    rule: checkCycles,
-    texts: {
-      'a.ts': "import { b } from './b.ts'\nimport { d } from './d.ts'",
-      'b.ts': "import type { C } from './c.ts'\nimport { d } from './d.ts'",
-      'c.ts': "await import('./a.ts')",
-      'd.ts': '',
-    },
-    problems: [/^3 files import each other, such as a\.ts -> b\.ts -> c\.ts -> a\.ts$/],
-  },
-  {
-    title: 'compatibility code may not close a cycle',
-    rule: checkCycles,
-    texts: {
-      'a/src/a.ts': "import { old } from './compat/old.ts'",
-      'a/src/compat/old.ts': "import { a } from '../a.ts'",
-    },
-    problems: [/^2 files import each other/],
   },
   {
     title: 'imports need a dependency and dependencies an import',
@@ -430,7 +396,7 @@ test('imports are found in every form, and not in comments or templates', () => 
     'const pattern = /[\'"`]/',
     "export type { D } from 'seven'",
   ].join('\n')
-  const found = importsOf(source).map(({ specifier, isTypeOnly }) =>
+  const found = parseText(source).imports.map(({ specifier, isTypeOnly }) =>
     isTypeOnly ? `type ${specifier}` : specifier,
   )
   assert.deepEqual(found.toSorted(), [
@@ -449,8 +415,7 @@ test('the rules about published code see the files of a package that has a manif
     'packages/work/mq/package.json': manifest('@settee/mq'),
     'packages/work/mq/src/a.ts': [
       "console.log(readFileSync(path, 'utf8'), pool._clients, meter.counter('a'))",
-      '  SETTEE_A: {},',
-      '  SETTEE_A: {},',
+      'defineErrors({\n  SETTEE_A: {},\n  SETTEE_A: {},\n})',
       'String(error)',
     ].join('\n'),
   })
@@ -468,7 +433,7 @@ test('the rules about published code see the files of a package that has a manif
 
 test('blanking keeps every line where it is', () => {
   const source = "a /* one\ntwo */ b\nconst c = 'text' // end\nd = `x\ny`\n"
-  const blanked = blankNonCode(source, false)
+  const blanked = parseText(source).code
   assert.equal(blanked.length, source.length)
   assert.deepEqual(
     blanked.split('\n').map((line) => line.trim()),

@@ -13,8 +13,7 @@ export interface Usage {
   readonly residentBytes: number
 }
 
-/** The template of `npm run new`. */
-const template = join(import.meta.dirname, '../../../scripts/new-package/greeter/src/module.ts')
+const template = join(import.meta.dirname, 'greeter/module.ts')
 
 // Loads the server in the same way as the command does.
 const { createControlPlane } = await importQuickly(import.meta.url, () => import('@settee/server'))

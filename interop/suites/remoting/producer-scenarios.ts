@@ -103,7 +103,11 @@ export const producerScenarios: readonly Scenario[] = [
     async play(fixture) {
       const [producer, consumer] = await startPair(fixture, { isOrderly: true })
       const lists = [0, 1, 2, 3].map((queue) => numbered(25, `${queue}:`))
-      const receipts = await Promise.all(lists.map((list, i) => producer.sendToQueue(i, list)))
+      // The Java client 4.4.0 can fail concurrent sends before it has the route of the topic.
+      await producer.sendToQueue(0, lists[0]!.slice(0, 1))
+      const receipts = await Promise.all(
+        lists.map((list, i) => producer.sendToQueue(i, list.slice(i === 0 ? 1 : 0))),
+      )
       const byQueue = Map.groupBy(await consumer.waitFor(100), ({ queueId }) => queueId)
       for (const [i, list] of lists.entries())
         assert.deepEqual(bodiesOf(byQueue.get(receipts[i]![0]!.queueId)!), bodiesOf(list))

@@ -10,7 +10,7 @@ test('a flag of another command is refused', async () => {
 
 test('each flag in the running text of the manual belongs to the command before it', async () => {
   const lines = readPages()
-    .filter(({ path }) => !/CHANGELOG|\/deprecated\.md|\/cli[/.]/.test(path))
+    .filter(({ path }) => !/CHANGELOG|\/cli[/.]/.test(path))
     .flatMap(({ path, text }) =>
       Array.from(text.matchAll(/`(?:npx )?settee ([a-z][^`|\n]* --[^`|\n]*)/g), ([, line]) => ({
         path,

@@ -5,7 +5,7 @@ let loading: Promise<readonly CommandInfo[]> | undefined
 
 /**
  * @param line the text after `settee`.
- * @throws if the command or one of its flags does not exist or is deprecated.
+ * @throws if the command or one of its flags does not exist.
  */
 export async function checkCommandLine(line: string): Promise<void> {
   const commands = await (loading ??= listCommands())
@@ -23,15 +23,12 @@ export async function checkCommandLine(line: string): Promise<void> {
     if (/^--(help|version)$/.test(tokens.slice(isNoun ? 1 : 0).join(' '))) return
     throw new Error(`there is no command "settee ${line.trim()}"`)
   }
-  const { words, options, usage, details, replacedBy } = command
-  if (replacedBy !== undefined)
-    throw new Error(`"settee ${words}" is deprecated; use "${replacedBy}"`)
+  const { words, options, usage, details } = command
   const [, prefix = ''] = /flag\s+may\s+omit\s+"(\w+\.)"/.exec(details) ?? []
   for (const flag of flags.filter(
     (name) => name !== 'help' && !(usage + details).includes(`--${name} `),
   )) {
     const key = [flag, prefix + flag].find((one) => Object.hasOwn(options, one))
     if (key === undefined) throw new Error(`"settee ${words}" has no flag --${flag}`)
-    if (options[key]!.summary.startsWith('Deprecated')) throw new Error(`--${flag} is deprecated`)
   }
 }

@@ -12,7 +12,6 @@ const general = 'general'
 /** The index and the page of each noun, by path. */
 export async function renderCli(): Promise<Map<string, string>> {
   const all = await listCommands()
-  const current = all.filter(({ replacedBy }) => replacedBy === undefined)
   const optionsOf = (words: string) => all.find((one) => one.words === words)!.options
   // Apart from its argument, neither command has options of its own.
   const shared = { ...optionsOf('incidents'), ...optionsOf('acknowledge-break') }
@@ -21,20 +20,16 @@ export async function renderCli(): Promise<Map<string, string>> {
     const [first] = words.split(' ')
     return all.some((one) => one.words.startsWith(`${first} `)) ? first! : general
   }
-  const byNoun = Map.groupBy(current, nounOf)
+  const byNoun = Map.groupBy(all, nounOf)
   const nouns = [...byNoun.keys()].filter((noun) => noun !== general).toSorted()
-  const pages = new Map([['docs/reference/cli.md', renderIndex(nouns, shared, all)]])
+  const pages = new Map([['docs/reference/cli.md', renderIndex(nouns, shared)]])
   for (const [noun, commands] of byNoun) {
     pages.set(`${cliFolder}/${noun}.md`, renderNoun(noun, commands, shared))
   }
   return pages
 }
 
-function renderIndex(
-  nouns: readonly string[],
-  shared: CommandInfo['options'],
-  all: readonly CommandInfo[],
-): string {
+function renderIndex(nouns: readonly string[], shared: CommandInfo['options']): string {
   return renderPage(
     'Command line',
     'Commands have the form `settee NOUN VERB`. `settee --help` lists the nouns, `settee NOUN --help` the verbs of one noun, and `settee help` everything. Each flag can also be given as an environment variable: `--url` is `SETTEE_URL`.',
@@ -50,13 +45,6 @@ function renderIndex(
     '## Shared options',
     'Every command that calls the control plane has these options. Only commands that change something have `--by` and `--why`; the default of `--by` is the name of the current user.',
     renderOptions(shared),
-    '## Deprecated commands',
-    renderTable(
-      ['Command', 'Use instead'],
-      all.flatMap(({ words, replacedBy }) =>
-        replacedBy === undefined ? [] : [[code(`settee ${words}`), code(`settee ${replacedBy}`)]],
-      ),
-    ),
   )
 }
 

@@ -1,14 +1,12 @@
 /** The reference of the public API: an index, and a page for each supported entry point. */
-import type { Declaration } from '../../../../releases/src/names/declarations.ts'
 import { docCommentOf } from '../../../../scripts/api/doc-comments.ts'
 import {
-  isInternalEntry,
   listSupportedEntries,
   readPublicApi,
   summaryOf,
   type PublicApi,
 } from '../../../../scripts/api/entry-points.ts'
-import { openRepository, type Repository } from '../../../../scripts/tidy/repository.ts'
+import { openRepository } from '../../../../scripts/tidy/repository.ts'
 import { rootDirectory } from '../pages.ts'
 import { code, renderPage, renderTable } from './markdown.ts'
 import { createSignaturePrinter } from './signatures.ts'
@@ -23,43 +21,21 @@ export function renderEntryPoints(): Map<string, string> {
   using signatures = createSignaturePrinter(repository, new Set(documented))
   const pages = new Map([['docs/reference/entry-points.md', renderIndex(api)]])
   for (const entryPoint of listSupportedEntries(api)) {
-    const exported = [...api.exportsOf(entryPoint)]
+    const sections = [...api.exportsOf(entryPoint)]
       .toSorted(([a], [b]) => a.localeCompare(b, 'en'))
-      .map(([name, declarations]) => ({ name, ...describeExport(repository, declarations) }))
-    const sections = exported
-      .filter(({ isDeprecated }) => !isDeprecated)
-      .flatMap(({ name, declarations, comment }) => [
+      .flatMap(([name, declarations]) => [
         `## ${code(name)}`,
         `\`\`\`ts\n${signatures.print(name, declarations)}\n\`\`\``,
-        renderComment(comment),
+        renderComment(docCommentOf(repository, declarations)),
       ])
-    const aliases = exported
-      .filter(({ isDeprecated }) => isDeprecated)
-      .map(({ name, comment }) => [code(name), renderComment(comment.split('@deprecated')[1]!)])
     const page = renderPage(
       code(entryPoint.specifier),
       `${summaryOf(entryPoint.specifier)} See also [all entry points](../entry-points.md).`,
       ...sections,
-      aliases.length === 0 ? '' : '## Deprecated names',
-      renderTable(['Name', 'Replacement'], aliases),
     )
     pages.set(`${apiFolder}/${fileNameOf(entryPoint.specifier)}`, page)
   }
   return pages
-}
-
-interface ExportDescription {
-  readonly declarations: readonly Declaration[]
-  readonly comment: string
-  readonly isDeprecated: boolean
-}
-
-/** Leaves out deprecated overloads. An export is deprecated if no documented declaration remains. */
-function describeExport(repository: Repository, all: readonly Declaration[]): ExportDescription {
-  const current = all.filter((one) => !/^@deprecated/m.test(docCommentOf(repository, [one])))
-  const isDeprecated = current.length < all.length && docCommentOf(repository, current) === ''
-  const declarations = isDeprecated ? all : current
-  return { declarations, comment: docCommentOf(repository, declarations), isDeprecated }
 }
 
 function fileNameOf(specifier: string): string {
@@ -71,19 +47,11 @@ function renderIndex(api: PublicApi): string {
     `[${code(specifier)}](api/${fileNameOf(specifier)})`,
     summaryOf(specifier)!,
   ])
-  const specifiers = api.entryPoints.map(({ specifier }) => specifier)
-  const deprecated = specifiers
-    .filter((specifier) => summaryOf(specifier) === undefined && !isInternalEntry(specifier))
-    .filter((specifier) => !specifier.startsWith('@') || !specifiers.includes(specifier.slice(1)))
-    .toSorted()
   return renderPage(
     'Entry points',
-    'These entry points are the public API of Settee. A program that uses them keeps working in every later release. Most applications need only `settee`, `settee/testing`, and the entry point for their database.',
+    'These entry points are the public API of Settee. A program that uses them keeps working in the next release, unless the changelog names a step. Most applications need only `settee`, `settee/testing`, and the entry point for their database.',
     renderTable(['Entry point', 'Purpose'], rows),
     'Where a page names `@settee/NAME`, import `settee/NAME`, unless you have installed the [separate packages](applications/packaging.md#separate-packages). `settee/bin` is the file of the `settee` command, for a program that starts it as a child process.',
-    '## Deprecated entry points',
-    'Earlier releases also published the entry points below. They keep working with their published names, but get no new ones, and your editor marks their names as deprecated. If a supported entry point exports the same name, the mark says which.',
-    `${deprecated.map(code).join(', ')}.`,
     '## Internal entry points',
     "Settee's packages import each other through `@settee/NAME/internal` and the paths below it. Do not import these: any release may change them.",
   )

@@ -27,8 +27,6 @@ function renderModule({ name, summary, api }: Module): string[] {
     .filter(({ http }) => http !== undefined)
     .flatMap((method) => {
       const heading = `### ${routeOf(method)}`
-      const successor = methods[method.replacedBy ?? '']
-      if (successor !== undefined) return [heading, `Deprecated: use ${routeOf(successor)}.`]
       const role = method.role ?? (method.http!.startsWith('GET ') ? 'viewer' : 'operator')
       return [
         heading,
@@ -54,9 +52,7 @@ function renderFields({ properties = {}, required = [] }: JsonSchema): string {
 
 function describeResponse(schema: JsonSchema, isStream: boolean): string {
   const { items } = schema as { items?: JsonSchema }
-  const names = Object.entries((items ?? schema).properties ?? {})
-    .filter(([, { description = '' }]) => !description.startsWith('Deprecated'))
-    .map(([name]) => code(name))
+  const names = Object.keys((items ?? schema).properties ?? {}).map(code)
   if (names.length === 0) return ''
   if (isStream) return `Returns server-sent events, each an object with ${names.join(', ')}.`
   return `Returns ${items === undefined ? 'an object' : 'a list of objects'} with ${names.join(', ')}.`

@@ -15,7 +15,7 @@ function createFullApplication(): App {
 export function renderSettings(): string {
   return renderPage(
     'Settings',
-    'A setting has one name in three forms: the flag `--tx.port`, the environment variable `SETTEE_TX_PORT`, and the key `tx.port` in the file of `--config`. A flag overrides the variable, and the variable overrides the file. This also holds for the deprecated name of a setting; if one source has both names, the new name wins. An unknown name is refused.',
+    'A setting has one name in three forms: the flag `--tx.port`, the environment variable `SETTEE_TX_PORT`, and the key `tx.port` in the file of `--config`. A flag overrides the variable, and the variable overrides the file. An unknown name is refused.',
     'Write durations as `500ms`, `10s` or `5m`, and sizes as `4KiB` or `64MiB`. A dynamic setting can be changed while the process runs; see [Dynamic settings](../guides/dynamic-settings.md).',
     '## Control plane',
     'These are the settings of `settee dev` and `settee server`.',
@@ -34,18 +34,13 @@ function renderGroups(schema: ConfigSchema, owner: string): string[] {
       ['Flag and variable', 'Default', 'Description'],
       settings.map(([key, setting]) => [
         `${code(usageOf(key, setting))} ${code(environmentName(key))}`,
-        isInherited(schema, setting)
+        setting.defaultFrom !== undefined
           ? `the value of ${code(`--${setting.defaultFrom}`)}`
           : code(defaultOf(key, setting)),
         `${prose(setting.summary)}${setting.isDynamic === true ? ' Dynamic.' : ''}`,
       ]),
     ),
   ])
-}
-
-/** Whether the default is the value of another setting, other than the setting's former name. */
-function isInherited(schema: ConfigSchema, { defaultFrom = '' }: Setting): boolean {
-  return schema[defaultFrom]?.summary.startsWith('Deprecated:') === false
 }
 
 /** The flag and the type of its value as the help prints them, such as `--tx.port PORT`. */

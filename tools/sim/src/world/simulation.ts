@@ -2,7 +2,7 @@
 export interface Simulation {
   /** Whether all seeds passed. Its last line says `N passed, N failed`. */
   run(options: SimulationOptions): Promise<boolean>
-  /** Seeds of `.ci/run` and of `.ci/run --long`. Default 100 and 2,000. */
+  /** Seeds of `.ci/run` and of `.ci/run seeds`. Default 100 and 2,000. */
   readonly seedCounts?: SeedCounts
 }
 

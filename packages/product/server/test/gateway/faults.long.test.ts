@@ -1,6 +1,6 @@
 /**
  * Many seeds of the faults between sites. In every second one, a site has two nodes.
- * `.ci/run --long` repeats this file with the seeds 21 to 40.
+ * `.ci/run seeds` repeats this file with fresh seeds.
  */
 import { after, test } from 'node:test'
 import { sharePostgres } from '@settee/databases/shared'

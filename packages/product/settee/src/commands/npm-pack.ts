@@ -30,6 +30,8 @@ export function npmPack(
     stdio: ['ignore', 'ignore', 'pipe'],
     shell: isWindows,
   })
+  const stopChild = (): void => void child.kill()
+  process.once('exit', stopChild)
   let output = ''
   const startedMs = performance.now()
   const reminder = setInterval(() => {
@@ -49,17 +51,17 @@ export function npmPack(
     const fail = (text: string, cause?: unknown): void => {
       const [firstLine] = text.trim().split('\n')
       const message = `"npm pack" failed in ${cwd}: ${firstLine}`
-      const details = {
-        output: text,
-        /** @deprecated Use `output`. */
-        said: text,
-      }
-      reject(cliError('SETTEE_CLI_PACK_FAILED', message, { cause, details }))
+      reject(cliError('SETTEE_CLI_PACK_FAILED', message, { cause, details: { output: text } }))
     }
     child.once('error', (error) => fail(error.message, error))
-    child.once('close', (code) => {
+    child.once('close', (code, signal) => {
       if (code === 0) resolve()
+      // Ctrl-C reaches both processes, and Node may report the child's end before our own signal.
+      else if (signal === 'SIGINT') process.kill(process.pid, signal)
       else fail(output || `it exited with code ${code}`)
     })
-  }).finally(() => clearInterval(reminder))
+  }).finally(() => {
+    clearInterval(reminder)
+    process.off('exit', stopChild)
+  })
 }

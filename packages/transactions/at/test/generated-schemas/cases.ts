@@ -41,7 +41,7 @@ const plantedFaults = [
   ['a rollback that undoes nothing', keepChanges, /^a rollback has not restored/],
 ] as const
 
-/** The seeds of the long tests. `.ci/run --long` repeats these tests with the seeds up to 2,000. */
+/** The seeds of the long tests. `.ci/run seeds` repeats these tests with fresh seeds. */
 export const longSeeds: string = process.env['SCHEMA_SEEDS'] ?? '1-400'
 
 /** @param seeds the first and the last one, as in `1-30`. */

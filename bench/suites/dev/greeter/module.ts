@@ -1,4 +1,4 @@
-/** Greeter as a module of the control plane. */
+/** A small service, of which the benchmark adds ten to the control plane. */
 import { defineModule, type Module } from '@settee/boot/internal'
 import { createHandlers } from './admin/handlers.ts'
 import { greeterApi } from './api.ts'
@@ -11,7 +11,6 @@ export const greeter: Module = defineModule({
     word: { type: 'string', default: 'Hello', summary: 'The first word of a greeting.' },
   },
   api: greeterApi,
-  cli: () => import('./cli.ts'),
   create(ctx, { word }) {
     const server = createGreeterServer(ctx)
     return {

@@ -1,0 +1,105 @@
+# The long jobs, each of at most an hour on two cores. `SEED=N bash .ci/run NAME` repeats a run.
+
+seed=${SEED:-$((RANDOM * 1000 + 1))}
+
+job_releases() {
+  long_tests releases/ settee/test/install/
+  on_plain_machine 'plain init' npm run test:system -- settee/test/install/init
+  run site npm run docs:site
+}
+
+job_command() {
+  long_tests $(git ls-files 'packages/product/settee/*.long.test.ts' ':!*/install/*')
+}
+
+job_server() {
+  long_tests packages/product/server/ examples/
+}
+
+job_packages() {
+  long_tests packages/{calls,codecs,data,platform,sidecars,transactions,work}/ bench/
+}
+
+job_kills() {
+  set_up
+  export KILL_SEED=$seed
+  KILL_ROUNDS=50 run "shop and bank from seed $seed" \
+    npm run test:long -- shop/test/kill dbproxy/test/bank state/test/kill
+  KILL_ROUNDS=25 run 'mixed shop and gateway' \
+    npm run test:long -- shop/test/mixed-kill gateway/topics-kill
+  KILL_ROUNDS=50 run 'bank on MySQL' npm run test:integration -- dbproxy/test/bank &
+  KILL_ROUNDS=200 run 'kv faults' npm run test:integration -- kv/test/faults
+  KILL_ROUNDS=200 run 'kv long faults' npm run test:long -- kv/test/faults
+  wait
+}
+
+job_seeds() {
+  set_up
+  for program in $(programs packages/*/*/sim); do
+    run "sim $program" npm run sim -- "$program" --seeds=long --seed="$seed"
+  done
+  export SCHEMA_SEEDS=$seed-$((seed + 399)) FAULT_SEEDS=$seed-$((seed + 19))
+  export DIFFERENTIAL_SEED=$seed TEST_SEED=$seed
+  run "long tests from seed $seed" npm run test:long -- generated-schemas gateway/faults
+  run 'system tests' npm run test:system -- dbproxy/test/differential undo-property
+  run 'integration tests' npm run test:integration -- dbproxy/test/differential undo-property
+}
+
+job_peers() {
+  run_interop --all
+  run 'shop on PostgreSQL' npm start -- --once --db postgres --mesh --python
+  run 'shop with Java' npm start -- --once --java
+}
+
+job_databases() {
+  long_tests interop/
+  export DATABASE_MYSQL_FLAVOUR=mariadb
+  step_integration
+  run 'bank on MariaDB' npm run test:long -- dbproxy/test/bank
+}
+
+job_kubernetes() {
+  set_up
+  run kubernetes npm run interop -- kubernetes --all
+}
+
+job_mutants_transactions() {
+  mutants tcc-xa tx
+}
+
+job_mutants_work() {
+  mutants cluster durable raft saga scheduler
+}
+
+job_bench_calls() {
+  benchmarks boot config dev gateway grpc guard hessian mesh observe registry rpc runtime
+}
+
+job_bench_data() {
+  benchmarks archive at cluster dbproxy journal raft seata shop sql tcc tx xa
+}
+
+job_bench_work() {
+  benchmarks mq partitions replication saga scale scheduler workflow
+  run 'bench mq database' npm run bench -- mq database 64 1 bulk
+  run 'bench mq growth' npm run bench -- mq database steady backlog
+}
+
+benchmarks() {
+  set_up
+  for program in "$@"; do run "bench $program" npm run bench -- "$program"; done
+}
+
+mutants() {
+  set_up
+  for target in "$@"; do
+    run "mutants $target from seed $seed" npm run mutants -- "$target" --seed="$seed"
+  done
+}
+
+# long_tests WORD...: the long tests whose path contains one of the words. Together, the jobs must
+# name every long test; scripts/ci.system.test.ts checks that.
+long_tests() {
+  set_up
+  KILL_SEED=$seed run "long tests from seed $seed" npm run test:long -- "$@"
+}
