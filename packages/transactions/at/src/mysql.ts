@@ -71,7 +71,7 @@ export function at<Target extends MysqlTarget>(
   if (!isMysqlTarget(target)) {
     throw txError(
       'SETTEE_TX_BAD_OPTION',
-      'at() of @settee/at/mysql takes a pool or connection of mysql2 or mariadb; for an ORM that ' +
+      'at() of settee/at/mysql takes a pool or connection of mysql2 or mariadb; for an ORM that ' +
         'opens its own connections, pass the driver module to atDriver()',
     )
   }
@@ -100,7 +100,7 @@ export function atDriver<Module extends MysqlModuleLike>(
   if (!('createPool' in module && 'createConnection' in module)) {
     throw txError(
       'SETTEE_TX_BAD_OPTION',
-      'atDriver() of @settee/at/mysql takes the module of mysql2 or mariadb',
+      'atDriver() of settee/at/mysql takes the module of mysql2 or mariadb',
     )
   }
   checkDriver(module, 'mysql2', 'mariadb')

@@ -66,7 +66,7 @@ test('an object with only some members of a driver is refused', () => {
     for (const name of members.split(' ')) {
       assert.throws(
         () => Reflect.apply(use, undefined, [tx, { [name]: neverMade }]),
-        /@settee\/at\/\w+ takes /,
+        /settee\/at\/\w+ takes /,
       )
     }
   }

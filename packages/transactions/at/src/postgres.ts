@@ -96,10 +96,7 @@ export function atDriver<Module extends PgModuleLike>(
   options: PostgresAtOptions = {},
 ): Module {
   if (!('Client' in module && 'Pool' in module)) {
-    throw txError(
-      'SETTEE_TX_BAD_OPTION',
-      'atDriver() of @settee/at/postgres takes the module of pg',
-    )
+    throw txError('SETTEE_TX_BAD_OPTION', 'atDriver() of settee/at/postgres takes the module of pg')
   }
   checkAtOptions('atDriver()', options, optionNames)
   checkDriver(module, 'pg')
@@ -116,7 +113,7 @@ function open(target: PgPool | PgClientLike | PostgresJsLike, options: PostgresO
   if (isDriverPool(target)) return createPostgresResource({ ...options, pool: target }).pool
   throw txError(
     'SETTEE_TX_BAD_OPTION',
-    'at() of @settee/at/postgres takes a Pool or Client of pg, or the sql function of postgres; ' +
+    'at() of settee/at/postgres takes a Pool or Client of pg, or the sql function of postgres; ' +
       'for an ORM that opens its own connections, pass the pg module to atDriver()',
   )
 }

@@ -61,7 +61,7 @@ export function at(
   options: SqliteAtOptions = {},
 ): SqlitePool {
   if (!('prepare' in database && 'location' in database)) {
-    throw txError('SETTEE_TX_BAD_OPTION', 'at() of @settee/at/sqlite takes a DatabaseSync')
+    throw txError('SETTEE_TX_BAD_OPTION', 'at() of settee/at/sqlite takes a DatabaseSync')
   }
   checkOptionNames('at()', options, optionNames, badOption)
   const { pool, resource } = wrapOnce(resources, database, () =>

@@ -6,7 +6,7 @@ import { hasReservations } from './core/snapshot.ts'
 
 /**
  * A reserved xid may have begun and ended after the backup. If it began again, it would get a second
- * outcome, without its branches. A stream without reservations stays readable for release 0.3.0.
+ * outcome, without its branches.
  */
 export function dropReservedXids(cut: JournalCut): JournalCut {
   const stream = cut.get('tx')

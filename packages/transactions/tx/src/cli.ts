@@ -19,7 +19,6 @@ export const cli: ModuleCli<typeof txApi.methods> = {
     overview: { render: renderOverview },
     transactions: {
       name: 'list',
-      deprecatedNames: ['transactions'],
       options: {
         state: {
           type: 'string',
@@ -33,7 +32,6 @@ export const cli: ModuleCli<typeof txApi.methods> = {
     },
     transaction: {
       name: 'show',
-      deprecatedNames: ['transaction'],
       run: runWithXids,
       render: renderTransaction,
     },

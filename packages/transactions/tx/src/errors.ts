@@ -57,7 +57,7 @@ export const txErrors = {
   },
   SETTEE_TX_ERASE_REFUSED: {
     retryable: false,
-    summary: 'The transaction has not finished, or a node of an earlier release still runs.',
+    summary: 'The transaction has not finished.',
   },
   SETTEE_TX_STORE_FAILED: {
     retryable: true,

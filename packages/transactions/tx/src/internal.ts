@@ -1,6 +1,4 @@
 /** For the benchmarks, interop programs and simulations of this repository. Not a stable API. */
-import './compat/peer-members.ts'
-
 export {
   SeataCall,
   SeataPeer,
@@ -26,13 +24,3 @@ export { ReservedXids } from './client/reserved-xids.ts'
 export { ResourceManager } from './client/resource-manager.ts'
 export type { BranchPort, BranchRegistration, Resource } from './client/resource.ts'
 export { TransactionManager } from './client/transaction-manager.ts'
-
-// For programs of earlier releases.
-export {
-  createUndoDeletion,
-  reportFailed,
-  retryOnConflict,
-  type AtEnvironment,
-  type Outcome,
-} from './compat/at-mode.ts'
-export * as readModel from './core/read-model.ts'

@@ -21,7 +21,10 @@ const definitions = {
     former: ['not connected: {application} with {resourceId}'],
   },
   'tx.onlyOlderClients': {
-    text: 'only Java clients or releases before 0.4.0 serve "{resourceId}", and they cannot end this branch safely; start a process of "{application}" with 0.4.0 or later',
+    text: 'only Java clients serve "{resourceId}", and they cannot end this branch safely; start a process of "{application}" that uses Settee',
+    former: [
+      'only Java clients or releases before 0.4.0 serve "{resourceId}", and they cannot end this branch safely; start a process of "{application}" with 0.4.0 or later',
+    ],
   },
   'tx.branchNeedsOperator': {
     text: '"{resourceId}" cannot end branch {branchId} without an operator: {error}',

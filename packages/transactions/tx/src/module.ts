@@ -5,7 +5,6 @@ import {
   createModuleArchive,
   findArchiveIncidents,
 } from '@settee/boot/internal/archive'
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { assert, defaultMaxDisplacedIds, hostSetting } from '@settee/kit/internal'
 import { txApi } from './api.ts'
 import { defaultCleanUpPeriodMs } from './core/commit-batch.ts'
@@ -71,24 +70,6 @@ export const tx: Module = defineModule({
       default: 300_000,
       summary: 'Time after which a branch whose commit or rollback keeps failing is an incident.',
     },
-    carry: {
-      type: 'boolean',
-      default: true,
-      summary:
-        'Whether a commit may carry the messages and jobs of its transaction. This can prevent a downgrade; see docs/reference/upgrades.md.',
-    },
-    reserve: {
-      type: 'boolean',
-      default: true,
-      summary:
-        'Whether busy applications may reserve xids, and begin without waiting for the coordinator. This can prevent a downgrade; see docs/reference/upgrades.md.',
-    },
-    withdraw: {
-      type: 'boolean',
-      default: true,
-      summary:
-        'Whether an AT branch may take its lock before its statement, and withdraw if it writes nothing. This can prevent a downgrade; see docs/reference/upgrades.md.',
-    },
     'clean-up-period': {
       type: 'durationMs',
       default: defaultCleanUpPeriodMs,
@@ -124,8 +105,7 @@ export const tx: Module = defineModule({
       cluster,
       journal,
       archive,
-      carryPolicy: createCarryPolicy(ctx, settings.carry),
-      allowsRecord: (feature) => settings[feature] && !describeEarlierNode(cluster?.peers, 4),
+      carryPolicy: createCarryPolicy(ctx),
       localConfirms,
       ...(advertise !== '' && { advertisedAddress: advertise }),
       ...readLimits(settings),
@@ -192,9 +172,8 @@ function readLimits(settings: Readonly<Record<LimitName, number>>): Partial<TxSe
   }
 }
 
-function createCarryPolicy(ctx: AppContext, isOn: boolean): CarryPolicy {
+function createCarryPolicy(ctx: AppContext): CarryPolicy {
   return {
-    isEnabled: () => isOn && describeEarlierNode(ctx.cluster?.peers) === undefined,
     // Unlike the queue, the coordinator admits clients without the token, and from other machines.
     trustsAnonymous: () => ctx.token.isEmpty && !ctx.allowRemote,
   }

@@ -1,5 +1,4 @@
 /** The coordinator as a TCP server that speaks Seata's protocol. */
-import './compat/peer-members.ts'
 import {
   checkOptionNames,
   numberOptions,
@@ -72,8 +71,6 @@ export interface TxServerOptions {
   readonly admission?: Admission
   /** Returns the access rules, and the tokens by which clients identify themselves. Default: none. */
   readonly access?: () => Access
-  /** @deprecated Use `admission`. */
-  readonly gate?: Admission
   /**
    * With a shared journal: opens the tunnels through which a follower forwards to the leader.
    * Default: none.
@@ -99,12 +96,6 @@ export interface TxServerOptions {
   readonly archive?: TransactionArchive | undefined
   /** Lets commits carry branches. The `tx` module passes one. Default: none. */
   readonly carryPolicy?: CarryPolicy
-  /**
-   * Whether the coordinator may now withdraw branches, or reserve xids. Release 0.3.0 cannot read
-   * those records. Default: only if no other node shares the journal.
-   * @internal
-   */
-  readonly allowsRecord?: (feature: 'withdraw' | 'reserve') => boolean
   /** Confirms carried branches in this process. The `tx` module passes one. Default: none. */
   readonly localConfirms?: Pick<LocalConfirms, 'call'>
   /** Limits of transactions, branches, locks and history. */
@@ -202,7 +193,6 @@ const optionNames: OptionNames<TxServerOptions> = {
   allowRemote: true,
   admission: true,
   access: true,
-  gate: true,
   cluster: true,
   advertisedAddress: true,
   onFailed: true,
@@ -211,7 +201,6 @@ const optionNames: OptionNames<TxServerOptions> = {
   meter: true,
   archive: true,
   carryPolicy: true,
-  allowsRecord: true,
   localConfirms: true,
   limits: true,
   phaseTwo: true,
@@ -275,7 +264,7 @@ class SeataTxServer implements TxServer {
       host: options.host ?? '127.0.0.1',
       port,
       allowRemote: options.allowRemote ?? false,
-      admission: options.admission ?? options.gate,
+      admission: options.admission,
       frameLength,
       accept: (connection) => this.#accept(connection),
     })
@@ -288,7 +277,6 @@ class SeataTxServer implements TxServer {
       onFailed: options.onFailed,
       meter: options.meter,
       archive: options.archive,
-      allowsRecord: options.allowsRecord,
       onLead: () => this.#onLead(),
       ...(options.limits !== undefined && { core: options.limits }),
       ...(options.phaseTwo !== undefined && { phaseTwo: options.phaseTwo }),

@@ -59,7 +59,7 @@ export const translatedCatalog = translateCatalog(txMessageCatalog, {
   'tx.restart': '重启',
   'tx.notConnected': '{application} 未连接（{resourceId}）',
   'tx.onlyOlderClients':
-    '{resourceId} 上只有 Java 客户端或 0.4.0 之前的版本，它们无法安全地结束该分支；请启动 0.4.0 或更高版本的 {application} 进程',
+    '{resourceId} 上只有 Java 客户端，它们无法安全地结束该分支；请启动使用 Settee 的 {application} 进程',
   'tx.branchNeedsOperator': '{resourceId} 无法结束分支 {branchId}，需运维人员处理：{error}',
   'tx.rollbackFailed': '回滚失败',
   'tx.commitFailed': '提交失败',

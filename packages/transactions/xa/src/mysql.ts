@@ -45,7 +45,7 @@ export function xa<Pool extends Mysql2PoolLike>(
 ): Pool {
   // In older releases, a promise pool has `releaseConnection` only on its inner pool.
   if (!isMysqlTarget(pool) || !('releaseConnection' in Object('pool' in pool ? pool.pool : pool))) {
-    throw badOption('xa() of @settee/xa/mysql takes a pool of mysql2')
+    throw badOption('xa() of settee/xa/mysql takes a pool of mysql2')
   }
   checkDriver(pool, 'mysql2')
   if (isIntercepted(pool)) throw badOption('the pool is already under global transactions')

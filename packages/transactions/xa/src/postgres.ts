@@ -46,7 +46,7 @@ export function xa<Pool extends PgPool>(
   pool: Pool,
   options: XaOptions = {},
 ): XaPool<Pool> {
-  if (!isDriverPool(pool)) throw badOption('xa() of @settee/xa/postgres takes a Pool of pg')
+  if (!isDriverPool(pool)) throw badOption('xa() of settee/xa/postgres takes a Pool of pg')
   checkDriver(pool, 'pg')
   const limits = limitsOf(resources, options)
   const ids = resourceIdsOf(pool, options.resourceId)

@@ -59,27 +59,8 @@ export declare namespace rpc {
 export const tx: typeof Tx = deprecatePackage('tx', Tx)
 /** @deprecated Use `import * as tx from '@settee/tx'`. */
 export declare namespace tx {
-  export type ArrivedHeaders = Tx.ArrivedHeaders
-  export type AtPool<Pool extends PgPool> = Tx.AtPool<Pool>
   export type GlobalStatus = Tx.GlobalStatus
-  export type GrpcMetadata = Tx.GrpcMetadata
-  export type GrpcModule<Metadata, Listener, Next, Call> = Tx.GrpcModule<
-    Metadata,
-    Listener,
-    Next,
-    Call
-  >
-  export type MysqlAtOptions = Tx.MysqlAtOptions
-  export type MysqlModuleLike = Tx.MysqlModuleLike
-  export type MysqlTarget = Tx.MysqlTarget
-  export type PostgresAtOptions<Pool extends PgPool> = Tx.PostgresAtOptions<Pool>
-  export type PostgresClientAtOptions = Tx.PostgresClientAtOptions
   export type Propagation = Tx.Propagation
-  export type SeataNamespace = Tx.SeataNamespace
-  export type SqliteAtOptions = Tx.SqliteAtOptions
-  export type SqliteClient = Tx.SqliteClient
-  export type SqlitePool = Tx.SqlitePool
-  export type SqliteQueries = Tx.SqliteQueries
   export type Tx = Tx.Tx
   export type TxErrorCode = Tx.TxErrorCode
   export type TxOptions = Tx.TxOptions

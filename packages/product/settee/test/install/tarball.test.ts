@@ -181,14 +181,6 @@ test('the files of worker threads and child processes are at their places', () =
   )
 })
 
-test('the deprecated tx.at finds AT mode in the single package', async () => {
-  const program = rollbackProgram('settee/at/sqlite', 'settee/kit')
-  project.write({ 'old.mjs': program.replace('at(tx, file,', 'tx.at(file,') })
-  const { stdout, stderr } = await project.run('node', 'old.mjs')
-  assert.equal(stdout, '70 true\n100\n')
-  assert.match(stderr, /DeprecationWarning: .*tx\.at/)
-})
-
 test('every entry point has types, for ESM and CommonJS, without those of a driver', async () => {
   // The plugin for Fastify extends the types of Fastify.
   const typed = entries.filter((name) => name !== 'settee/http/fastify')

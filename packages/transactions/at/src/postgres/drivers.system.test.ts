@@ -190,7 +190,7 @@ describe('drivers of PostgreSQL', () => {
     assert.deepEqual(await fixture.dump('t'), [{ row: '(1,1)' }, { row: '(2,2)' }])
   })
 
-  test('tx.at takes a client and a postgres function, tx.atDriver the module', async () => {
+  test('at() takes a client and a postgres function, atDriver() the module', async () => {
     const tx = createTx({ applicationId: 'a', address: '127.0.0.1:1', onWarning: () => {} })
     const sql = postgres({ host: 'h', database: 'a' })
     assert.ok(at(tx, new pg.Client({ host: 'h', database: 'b' })) instanceof pg.Client)

@@ -17,7 +17,7 @@ export const undoContext = 'serializer=jackson&compressorType=NONE' as const
 /** The context of a log that is Jackson JSON in a ZIP archive. */
 export const zippedUndoContext = 'serializer=jackson&compressorType=ZIP' as const
 
-/** Java clients and releases before 0.4.0 have no such serializer, so they refuse the log. @format */
+/** Java clients have no such serializer, so they refuse the log. @format */
 const extendedSerializer = '#settee-v2:jackson'
 
 /** Returns `context`, with the marker of version 2 if a record of the JSON `log` has an extension. */

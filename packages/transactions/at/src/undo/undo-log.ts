@@ -22,7 +22,7 @@ export interface StatementUndoLog {
   /** Empty for DELETE. */
   readonly afterImage: TableRecords
   /**
-   * Set if Seata's clients and releases before 0.4.0 would not undo the record correctly. It is
+   * Set if Seata's clients would not undo the record correctly. It is
    * stored as JSON, and only the dialect that wrote it interprets it.
    */
   readonly extension?: object

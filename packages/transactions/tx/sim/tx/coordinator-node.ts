@@ -74,7 +74,7 @@ export class CoordinatorNode {
   #checkedSnapshotIndex = 0
   #lastPort = 40_000
   readonly #localConfirms: LocalConfirms
-  /** Whether commits may carry branches, branches withdraw, and clients reserve xids. */
+  /** False while the coordinator declines carried branches, as one of 0.4.0 can be set to. */
   mayCarry = true
   /** A restart may then take a time at which transactions have timed out. */
   hasClockJumped = false
@@ -134,7 +134,6 @@ export class CoordinatorNode {
       address: () => '10.0.0.1:8091',
       callBranch: (call, done) => this.#callBranch(call, done),
       onFailed: (error) => this.#onFailed(error),
-      allowsRecord: () => this.mayCarry,
       snapshotEveryBytes,
       core: this.#limits,
     })
@@ -279,7 +278,9 @@ export class CoordinatorNode {
       },
     }
     session = new core.Session(facade as Connection, mine.shell, mine.channels)
-    session.carryPolicy = { isEnabled: () => this.mayCarry, trustsAnonymous: () => true }
+    const carryPolicy = { trustsAnonymous: () => true }
+    const get = (): typeof carryPolicy | undefined => (this.mayCarry ? carryPolicy : undefined)
+    Object.defineProperty(session, 'carryPolicy', { get })
     const peer = this.#peerOf({ connection, client, calls, remoteAddress, open: mine.open })
     const server: ServerEnd = {
       request: (message, requestId) => {

@@ -43,7 +43,7 @@ const strikes: Readonly<Record<FaultKind, Disturb | null>> = {
   databaseOutage(world, { databases }, chance) {
     crashDatabase(world, chance.pick(databases), chance.between(4000, 12_000))
   },
-  databaseTrouble({ queue, trace }, { databases }, chance) {
+  databaseFaults({ queue, trace }, { databases }, chance) {
     const database = chance.pick(databases)
     trace.add('', `${database.name} has a fault`)
     if (chance.happens(0.5)) {
@@ -55,7 +55,7 @@ const strikes: Readonly<Record<FaultKind, Disturb | null>> = {
       database.slowness = 1
     })
   },
-  phaseTwoTrouble({ queue, trace }, { databases }, chance) {
+  phaseTwoFaults({ queue, trace }, { databases }, chance) {
     const database = chance.pick(databases)
     trace.add('', `${database.name} cannot read its undo logs`)
     database.undoFailsUntilMs = queue.nowMs + chance.between(1000, 10_000)
@@ -83,8 +83,8 @@ const strikes: Readonly<Record<FaultKind, Disturb | null>> = {
   diskFailure(_world, { coordinator }) {
     coordinator.disk.isFailing = true
   },
-  earlierNode({ queue, trace }, { coordinator }, chance) {
-    trace.add('', 'a node of an earlier release keeps joining and leaving the cluster')
+  carryingStops({ queue, trace }, { coordinator }, chance) {
+    trace.add('', 'the coordinator declines carried branches now and then')
     // Only a change between the begin and the commit withdraws an offer, so there are many.
     for (let i = 0; i < 100; i++) {
       queue.after(chance.between(0, 3000), () => {

@@ -11,8 +11,8 @@ export const faultKinds = [
   'applicationCrash',
   'databaseCrash',
   'databaseOutage',
-  'databaseTrouble',
-  'phaseTwoTrouble',
+  'databaseFaults',
+  'phaseTwoFaults',
   'connectionBreak',
   'harshNetwork',
   'slowNetwork',
@@ -21,7 +21,7 @@ export const faultKinds = [
   'diskFull',
   'diskFailure',
 ] as const
-export type FaultKind = (typeof faultKinds)[number] | 'doomedBranches' | 'earlierNode'
+export type FaultKind = (typeof faultKinds)[number] | 'doomedBranches' | 'carryingStops'
 
 /** One part of a transfer: one local transaction. */
 export interface Leg {
@@ -86,7 +86,7 @@ export function planSeed(seed: number): SeedPlan {
   const faults = new Set<FaultKind>(faultKinds.filter(() => chance.happens(share)))
   // Rarer than the others, because it lasts beyond the calm.
   if (createChance(seed, 'doom').happens(0.2)) faults.add('doomedBranches')
-  if (createChance(seed, 'earlier node').happens(0.4)) faults.add('earlierNode')
+  if (createChance(seed, 'carrying stops').happens(0.4)) faults.add('carryingStops')
   const applicationCount = chance.integer(1, 3)
   const databaseCount = chance.integer(2, 4)
   const transferCount = chance.integer(12, 40)

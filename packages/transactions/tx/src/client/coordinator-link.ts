@@ -84,8 +84,6 @@ export interface CoordinatorLinkOptions extends DialTarget {
   readonly beforeCall?: (request: RequestMessage, link: CoordinatorLink) => void
   /** Called when a reported outage ends. */
   readonly onRecovered?: (address: string) => void
-  /** @deprecated Use `onRecovered`. */
-  readonly onBack?: (address: string) => void
   /** Calls that may wait for a connection at the same time. Default 10,000. */
   readonly maxWaitingCalls?: number
 }
@@ -360,8 +358,7 @@ export class CoordinatorLink {
     this.#refusalCount = 0
     this.#lastFailure = undefined
     this.#isReady = true
-    const onRecovered = this.#options.onRecovered ?? this.#options.onBack
-    if (this.#hasReportedOutage) onRecovered?.(this.#dialer.address)
+    if (this.#hasReportedOutage) this.#options.onRecovered?.(this.#dialer.address)
     this.#outageSinceMs = undefined
     this.#hasReportedOutage = false
     this.#sendWaiting(peer)
@@ -416,11 +413,6 @@ class LinkCall extends SeataCall {
     this.timeoutMs = timeoutMs
     this.originalTimeoutMs = timeoutMs
     this.deadlineMs = deadlineMs
-  }
-
-  /** @deprecated Use {@link originalTimeoutMs}. */
-  get allowedMs(): number {
-    return this.originalTimeoutMs
   }
 
   get answer(): Promise<ResponseMessage> {

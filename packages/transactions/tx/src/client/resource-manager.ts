@@ -157,8 +157,8 @@ export class ResourceManager implements BranchPort {
   }
 
   /**
-   * Makes a request for locks meet those of releases before 0.4.0. A coordinator that cannot relate
-   * two ids gets the former one.
+   * Makes a request for locks meet those of the branches that were stored under a former id. A
+   * coordinator that cannot relate two ids, such as Seata's, gets the former one.
    */
   adaptRequest<Request extends RequestMessage>(request: Request): Request {
     if (!('lockKey' in request) || request.branchType !== BranchType.AT) return request

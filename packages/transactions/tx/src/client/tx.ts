@@ -190,7 +190,7 @@ const timeoutRange = { ...durationRange, allowsFractions: false }
  *
  * ```ts
  * const tx = createTx({ applicationId: 'order' })
- * const pool = at(tx, new pg.Pool({ database: 'order' })) // at: from @settee/at/postgres
+ * const pool = at(tx, new pg.Pool({ database: 'order' })) // at: from settee/at/postgres
  * pool.on('error', (error) => console.warn(error.message))
  *
  * await tx.run({ name: 'purchase' }, async () => {

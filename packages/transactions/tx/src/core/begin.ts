@@ -80,7 +80,7 @@ export function findBeginRefusal(state: CoordinatorState, command: BeginCommand)
 
 /**
  * Refuses a begin while too many outcomes are too young to be forgotten. Only the leader asks,
- * because a node of 0.2.0 has none of them.
+ * so that a replay does not depend on the limit.
  */
 export function findMemoryRefusal(
   state: CoordinatorState,

@@ -85,11 +85,6 @@ export class CommitOrder {
     return keys?.some((key) => isDelayed(this.#headOf(key)!)) ?? false
   }
 
-  /** @deprecated Use {@link isDelayedByOthers}. */
-  isHeldUp(xid: string, delayedTransactions?: WeakSet<Transaction>): boolean {
-    return this.isDelayedByOthers(xid, delayedTransactions)
-  }
-
   #headOf(key: string): Transaction | undefined {
     return this.#queues.get(key)?.values().next().value
   }

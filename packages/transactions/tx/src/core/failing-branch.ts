@@ -3,7 +3,7 @@
  *
  * Resolving ends a branch without a call, in the direction that was decided. It is journaled as a
  * successful attempt with the operator's reason as its text; a resource manager's success never has
- * a text. A node of an older release therefore applies it too, as an ordinary success.
+ * a text.
  */
 import { BranchStatus, BranchType } from '../protocol/status.ts'
 import type { BranchOutcome } from './commands.ts'

@@ -61,10 +61,6 @@ export interface LockWaiter<Request> extends LockRequest {
   readonly mayOvertake: Set<LockWaiter<Request>>
   /** Waiters behind that may overtake this waiter. */
   readonly overtakers: Set<LockWaiter<Request>>
-  /** @deprecated Use `mayOvertake`. */
-  readonly passes: Set<LockWaiter<Request>>
-  /** @deprecated Use `overtakers`. */
-  readonly passers: Set<LockWaiter<Request>>
 }
 
 /** The lock or waiter that blocks a request on one of its rows. */
@@ -158,11 +154,6 @@ export class LockQueue<Request> {
     return false
   }
 
-  /** @deprecated Use {@link mayHaveWaitersBehind}. */
-  mayHaveFollowers(waiter: LockWaiter<Request>): boolean {
-    return this.mayHaveWaitersBehind(waiter)
-  }
-
   /** Queues a request. Returns null if a limit is reached or the request does not want to wait. */
   park(
     request: Request,
@@ -192,8 +183,6 @@ export class LockQueue<Request> {
       overtakenCount: 0,
       mayOvertake,
       overtakers,
-      passes: mayOvertake,
-      passers: overtakers,
     }
     this.#rowCount += rowCount
     this.#waiters.add(waiter)
@@ -214,11 +203,6 @@ export class LockQueue<Request> {
       if (ahead !== null) return { kind: 'queued', row, ahead }
     }
     return null
-  }
-
-  /** @deprecated Use {@link findObstacle}. */
-  obstacleOf(request: LockRequest | LockWaiter<Request>): Obstacle<Request> | null {
-    return this.findObstacle(request)
   }
 
   /**
@@ -262,20 +246,10 @@ export class LockQueue<Request> {
     return this.wake(eachRow(waiter))
   }
 
-  /** @deprecated Use {@link keepWaiting}. */
-  waitOn(waiter: LockWaiter<Request>): LockWaiter<Request>[] {
-    return this.keepWaiting(waiter)
-  }
-
   /** Lets `behind` overtake `ahead`, because `ahead` waits for the transaction of `behind`. */
   allowOvertaking(behind: LockWaiter<Request>, ahead: LockWaiter<Request>): void {
     behind.mayOvertake.add(ahead)
     ahead.overtakers.add(behind)
-  }
-
-  /** @deprecated Use {@link allowOvertaking}. */
-  letPass(behind: LockWaiter<Request>, ahead: LockWaiter<Request>): void {
-    this.allowOvertaking(behind, ahead)
   }
 
   /**

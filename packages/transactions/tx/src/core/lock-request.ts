@@ -2,9 +2,9 @@
  * Sorts the lock keys of a request by what the coordinator does with them.
  *
  * A held constraint lock is journaled and stored as a row that only its holder can name. An awaited
- * one is checked by the leader before it proposes, and is not journaled. So replicas of 0.3.0, which
- * know only rows, reach the same state. The check cannot miss a holder that matters: the database
- * lets a change depend on another only after that one's local commit, which follows its registration.
+ * one is checked by the leader before it proposes, and is not journaled. The check cannot miss a holder
+ * that matters: the database lets a change depend on another only after that one's local commit,
+ * which follows its registration.
  */
 import { parseConstraintTable } from '../protocol/constraint-lock.ts'
 import { parseLockKeys, type TableLocks } from '../protocol/lock-key.ts'

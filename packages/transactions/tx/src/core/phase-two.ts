@@ -294,11 +294,6 @@ export class PhaseTwo {
     return transaction !== undefined && this.#delayedTransactions.has(transaction)
   }
 
-  /** @deprecated Use {@link isDelayedByOthers}. */
-  isHeldUp(xid: string): boolean {
-    return this.isDelayedByOthers(xid)
-  }
-
   #onSettled(xid: string): void {
     this.#timeouts.delete(xid)
     if (!this.#state.transactions.has(xid)) this.lanes.leave(xid)

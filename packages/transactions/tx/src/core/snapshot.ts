@@ -8,13 +8,12 @@
  *     {…a transaction…,"branches":2}      the active ones in order of begin, then the history in
  *     {…a branch…,"locks":[["table","key",since],…]}                           order of end
  *     {…a branch…,"locks":[]}
- *     bytes                               the blocks of older outcomes, which 0.2.0 ignores
+ *     bytes                               the blocks of older outcomes
  *
  * Locks are stored with their branches, and the lock table is rebuilt from them. Version 3, of
  * release 0157875, has no `finishedCount`, and its branches have neither `marks` nor `xa`.
  *
- * Version 5 has the same lines. It is written while xids are reserved, or an open transaction has
- * withdrawn a branch, because release 0.3.0 would then apply later records differently.
+ * Version 4 has the lines of version 5, but no reservations or withdrawn branches.
  */
 import { messageOf, refuseNewerVersion } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
@@ -25,7 +24,6 @@ import type { CoordinatorState } from './state.ts'
 import type { Branch, EndRecord, Transaction } from './transaction.ts'
 
 const version = 5
-const usualVersion = 4
 const oldestVersion = 3
 
 interface HeadLine {
@@ -39,7 +37,7 @@ interface HeadLine {
   readonly finishedCount: number
   /** The size of each block of displaced outcomes, in bytes. Absent if there is none. */
   readonly blockSizes?: readonly number[]
-  /** Absent if nothing was erased. Release 0.2.0 ignores it. */
+  /** Absent if nothing was erased. */
   readonly erasures?: readonly (readonly [transactionId: string, at: number])[]
   readonly reservations?: Reservation[]
 }
@@ -65,9 +63,8 @@ export function encodeSnapshot(state: CoordinatorState): Uint8Array {
   const history = [...state.history()]
   const blocks = state.saveDisplacedEnds()
   const reservations = state.reservations.blocks
-  const hasWithdrawals = state.transactions.values().some(({ withdrawnCount }) => withdrawnCount)
   const head: HeadLine = {
-    version: reservations.length > 0 || hasWithdrawals ? version : usualVersion,
+    version,
     lastId,
     committedTotal,
     rolledBackTotal,
@@ -143,7 +140,7 @@ function decodeSnapshot(bytes: Uint8Array): Snapshot {
     version,
     (message, options) => txError('SETTEE_TX_BAD_RECORD', message, options),
   )
-  if (!head || ![version, usualVersion, oldestVersion].includes(head.version)) {
+  if (!head || ![oldestVersion, 4, version].includes(head.version)) {
     throw badSnapshot(`has version ${head?.version}, which no release has written`)
   }
   const ends: EndRecord[] = []

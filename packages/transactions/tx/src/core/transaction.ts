@@ -238,7 +238,7 @@ export function applicationOf({ clientId }: Pick<Branch, 'clientId'>): string {
 
 /**
  * Separates the process from the hash of its verified name, which is '' for an anonymous client. The
- * hash follows the port, where no client can write, and where release 0.2.0 ignores it. @format
+ * hash follows the port, where no client can write. @format
  */
 export function splitClientId(clientId: string): { processId: string; callerHash: string } {
   const hashAt = clientId.lastIndexOf('#')

@@ -1,6 +1,6 @@
 /**
  * Settee's fields in `applicationData` that lead phase two to the database of an AT or XA branch.
- * Seata and earlier releases store them, and otherwise ignore them. @format
+ * Seata's coordinator stores them, and otherwise ignores them. @format
  */
 import { constraintLockOffer } from './constraint-lock.ts'
 import { parseFields } from './json-fields.ts'
@@ -8,7 +8,7 @@ import { parseFields } from './json-fields.ts'
 export interface BranchLocation {
   /** Identifies the database. Only the resource interprets it. */
   readonly stamp?: string
-  /** Only a client of 0.4.0 or later can apply the undo log. */
+  /** Only Settee's clients can apply the undo log. */
   readonly isExtended?: true
   /** The ids that releases before 0.4.0 give the branch's database. */
   readonly formerIds?: readonly string[]

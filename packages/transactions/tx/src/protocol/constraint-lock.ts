@@ -7,9 +7,9 @@
  *
  * No table is mistaken for such a group, because AT mode escapes the commas in a table's name.
  *
- * A client sends these groups only if the response to its registration offers them. A follower may
- * still forward them to a leader of 0.3.0, which takes them for rows. OWNER, the id of the sender's
- * transaction, keeps them from conflicting there. Resources leave it empty, and the link fills it in.
+ * A client sends these groups only if the response to its registration offers them. OWNER is the id of
+ * the sender's transaction, so a held lock is a row that only its holder can name. Resources leave it
+ * empty, and the link fills it in.
  */
 
 export type LockUse = 'hold' | 'await' | 'exclusive'

@@ -20,13 +20,13 @@ import type { GlobalStatus } from './status.ts'
 
 /**
  * As the extraData of a commit, it asks for a refusal unless the client's application began the
- * transaction. Seata's coordinator and earlier releases ignore it.
+ * transaction. Seata's coordinator ignores it.
  */
 export const ownerOnly = 'settee:owner-only'
 
 /**
  * As the extraData of a status request, it asks the coordinator to look up a forgotten transaction
- * in its archive. Seata's coordinator and earlier releases ignore it.
+ * in its archive. Seata's coordinator ignores it.
  */
 export const searchArchive = 'settee:archive'
 

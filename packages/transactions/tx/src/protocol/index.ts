@@ -69,7 +69,3 @@ export {
 } from './status.ts'
 export type { UndoLogDeleteRequest } from './undo-log-delete.ts'
 export { formatXid, parseXid, type XidParts } from './xid.ts'
-export {
-  /** @deprecated Use `maxXidLength` of `@settee/kit`. */
-  maxXidLength,
-} from '@settee/kit/internal'

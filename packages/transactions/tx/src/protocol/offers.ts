@@ -5,7 +5,7 @@
  *     GlobalBeginResult  extraData is the offer of carried.ts or '', and then the further offers
  *     BranchReport       PhaseOne_Failed with `withdrawalData` withdraws an AT branch
  *
- * A coordinator that cannot withdraw the branch stores the report, and keeps the branch's locks.
+ * Seata's coordinator cannot withdraw the branch. It stores the report, and keeps the branch's locks.
  */
 
 export const asksForOffers = 'settee-offers=1\n'

@@ -35,7 +35,6 @@ export interface BeginsOptions {
   /** Waits for the next flush of the applied commands, without starting one. */
   readonly whenDurable: (done: (error?: SetteeError) => void) => void
   readonly address: () => string
-  readonly canReserve: () => boolean
   readonly metrics: StepMetrics | undefined
   readonly maxBeginsPerSecond: number
   readonly maxBeginsPerApplication: number
@@ -61,10 +60,6 @@ export class Begins {
   constructor(options: BeginsOptions) {
     this.#options = options
     this.#rate = new BeginRate(options.maxBeginsPerSecond, options.maxBeginsPerApplication)
-  }
-
-  get canReserve(): boolean {
-    return this.#options.canReserve()
   }
 
   begin(request: BeginRequest, reply: BeginReply, address: string = this.#options.address()): void {
@@ -94,7 +89,7 @@ export class Begins {
     const { count, name, timeoutMs, applicationId, transactionServiceGroup, callerHash } = request
     const first = this.#buildCommand(request, address, count)
     const { xid, transactionId: firstId, now } = first
-    if (!this.canReserve || !this.#admitsBlock(first, count))
+    if (!this.#admitsBlock(first, count))
       return reply(refused(beginRefusal(xid, 'no xids are reserved now')), undefined, xid)
     const owner = { applicationId, transactionServiceGroup, callerHash }
     const terms = { address, firstId, count, name, timeoutMs, ...owner }

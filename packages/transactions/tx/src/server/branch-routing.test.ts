@@ -13,30 +13,30 @@ const stamped = { stamp: '1.x' }
 const extended = { ...stamped, isExtended: true }
 const placeholder = { autoCommit: true, lockWaitMs: 5 }
 
-/** The process of "stock" is gone. "java" is an older client and confirms; the others decline. */
+/** The process of "stock" is gone. "java" is a Java client and confirms; the others decline. */
 const cases = [
   {
-    name: 'an extended undo log never goes to an older client',
+    name: 'an extended undo log never goes to a Java client',
     data: extended,
     peers: ['java'],
     calls: [],
     error: 'tx.onlyOlderClients',
   },
   {
-    name: 'an extended undo log passes over an older client',
+    name: 'an extended undo log passes over a Java client',
     data: extended,
     peers: ['java', 'order'],
     calls: ['order'],
     error: 'database.other',
   },
   {
-    name: 'an older client is the last choice',
+    name: 'a Java client is the last choice',
     data: stamped,
     peers: ['java', 'order'],
     calls: ['order', 'java'],
   },
   {
-    name: 'an older client does not overrule the application of the branch',
+    name: 'a Java client does not overrule the application of the branch',
     data: stamped,
     peers: ['java', 'stock'],
     calls: ['stock'],

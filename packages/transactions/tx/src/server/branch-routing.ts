@@ -1,13 +1,13 @@
 /**
  * Sends a phase-two call to a process that can end the branch.
  *
- * Processes with one resource id may reach different databases. A client of 0.4.0 declines an AT or XA
+ * Processes with one resource id may reach different databases. Settee's client declines an AT or XA
  * branch that is not in its database (client/resource-group.ts), so one attempt asks in this order:
  *
  * 1. The connection that has registered the branch.
  * 2. The other such clients, strictly, so that the original of a database comes before a copy.
  * 3. The same clients again, which now accept weaker evidence.
- * 4. An earlier release or a Java client. It confirms without a check, so it must be plausible.
+ * 4. A Java client. It confirms without a check, so it must be plausible.
  */
 import type { BranchOutcome } from '../core/commands.ts'
 import { failedOutcome, type BranchCall } from '../core/phase-two.ts'

@@ -1,9 +1,13 @@
 /** Commits that carry branches, with the real client and coordinator. */
 import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join as joinPath } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import type { RuleFile } from '@settee/access/internal'
 import { TestAccess } from '@settee/access/internal/testing'
-import { createMemoryJournal } from '@settee/journal/internal'
+import { freePort } from '@settee/databases/free-port'
+import { createFileJournal, createMemoryJournal } from '@settee/journal/internal'
 import { cleanUpAll, startCoordinator, type CleanUps } from '../../test/support/server/clients.ts'
 import { createCarriedJoin, defineBranch } from '../client/function-branch.ts'
 import { rollbackOf } from '../client/rollback-outcome.ts'
@@ -18,7 +22,7 @@ const resourceId = 'mq:shop'
 async function start(t: TestContext, options: Partial<TxServerOptions> = {}, rules: RuleFile = {}) {
   const cleanUps: CleanUps = []
   t.after(() => cleanUpAll(cleanUps))
-  const policy = { isEnabled: true, trustsAnonymous: true, hasQueueFailed: false }
+  const policy = { trustsAnonymous: true, hasQueueFailed: false }
   /** Each confirm, with the process that has run it. */
   const confirms: string[] = []
   const localConfirms = new LocalConfirms()
@@ -29,7 +33,6 @@ async function start(t: TestContext, options: Partial<TxServerOptions> = {}, rul
   const site = new TestAccess(rules)
   const coordinator = await startCoordinator(cleanUps, {
     carryPolicy: {
-      isEnabled: () => policy.isEnabled,
       trustsAnonymous: () => policy.trustsAnonymous,
     },
     localConfirms,
@@ -44,7 +47,7 @@ async function start(t: TestContext, options: Partial<TxServerOptions> = {}, rul
   confirms.length = 0
   const join = createCarriedJoin(tx, resourceId)
   const send = (id: string, topic = 'orders') => join({ id }, { requiredRight: ['send', topic] })
-  return { coordinator, policy, confirms, tx, send }
+  return { cleanUps, coordinator, policy, confirms, tx, send }
 }
 
 function commitOf(xid: string, topic = 'orders') {
@@ -98,11 +101,17 @@ test('the producer confirms if the queue fails, or if the queue might not admit 
 })
 
 test('held branches are registered if the offer goes away before the commit', async (t) => {
-  const { policy, confirms, tx, send } = await start(t)
+  const dir = mkdtempSync(joinPath(tmpdir(), 'settee-carried-'))
+  const port = await freePort()
+  const first = await start(t, { port, journal: createFileJournal({ dir }) })
+  const { cleanUps, coordinator, confirms, tx, send } = first
+  t.after(() => rmSync(dir, { recursive: true }))
   await tx.run({ name: 'pay' }, async () => {
     await send('a')
     await send('b')
-    policy.isEnabled = false
+    // The next coordinator has no policy for carried branches.
+    await coordinator.server.stop()
+    await startCoordinator(cleanUps, { port, journal: createFileJournal({ dir }) })
   })
   await tx.run({ name: 'pay' }, () => send('c'))
   assert.deepEqual(confirms, ['producer a', 'producer b', 'producer c'])

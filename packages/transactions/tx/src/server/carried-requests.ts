@@ -10,10 +10,8 @@ import type { ClientRights } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
 import type { Reply } from './settle-waiters.ts'
 
-/** Decides whether commits may carry branches. */
+/** A coordinator without a policy lets no commit carry branches. */
 export interface CarryPolicy {
-  /** Whether the record of such a commit may be written now. */
-  isEnabled(): boolean
   /** Whether every client that reaches the coordinator is also admitted by the embedded queue. */
   trustsAnonymous(): boolean
 }
@@ -46,7 +44,7 @@ export function offerCarrying(
   { rights, carryPolicy }: Client,
   registrationData: string,
 ): string {
-  if (!registrationData.includes(asksToCarry) || carryPolicy?.isEnabled() !== true) return ''
+  if (!registrationData.includes(asksToCarry) || carryPolicy === undefined) return ''
   const mayRefuse = rights.restrictsReports || shell.schedule.lanes.isAnyFull?.()
   return mayRefuse ? CarryOffer.checked : CarryOffer.unchecked
 }
@@ -61,7 +59,7 @@ export function findPosition(
   xid: string,
   { branchType, resourceId, applicationData }: BranchRegisterRequest,
 ): number | undefined {
-  if (carryPolicy?.isEnabled() !== true) return undefined
+  if (carryPolicy === undefined) return undefined
   const branch = { xid, branchType, resourceId, clientId, lockKeys: '', applicationData }
   if (shell.schedule.lanes.shortageOf(branch) !== undefined) return undefined
   const unused = { branchId: 0, lockWaitedMs: 0, now: shell.now() }
@@ -85,7 +83,7 @@ export function commitCarrying(
   const branches = decodeCarried(extraData)
   const decline = (reason: string): void =>
     reply(undefined, declined(branchNotStored({ xid, branchId: 0 }, reason)))
-  if (carryPolicy?.isEnabled() !== true) return decline('commits carry no branches now')
+  if (carryPolicy === undefined) return decline('commits carry no branches now')
   if (branches === undefined) return decline('the list of branches is malformed or too long')
   const transaction = shell.state.transactions.get(xid)
   // After the decision, the request only asks for the outcome.

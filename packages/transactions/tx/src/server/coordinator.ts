@@ -56,7 +56,7 @@ import type { CommandResult, Effect } from '../core/result.ts'
 import type { CoordinatorState } from '../core/state.ts'
 import { badOption } from '../errors.ts'
 import type { CarriedBranch } from '../protocol/carried.ts'
-import { BranchStatus, GlobalStatus } from '../protocol/status.ts'
+import { GlobalStatus } from '../protocol/status.ts'
 import { Begins, type BeginReply, type BeginRequest } from './begins.ts'
 import { createCoordinatorTime, LeaderTimeEstimate } from './coordinator-time.ts'
 import { chooseEndOptions } from './early-ends.ts'
@@ -81,8 +81,6 @@ export interface CoordinatorShellOptions {
   readonly onFailed: (error: SetteeError) => void
   /** Called when this process becomes the leader. */
   readonly onLead?: () => void
-  /** See `TxServerOptions`. */
-  readonly allowsRecord?: ((feature: 'withdraw' | 'reserve') => boolean) | undefined
   readonly meter?: Meter | undefined
   readonly archive?: TransactionArchive | undefined
   readonly core?: CoordinatorOptions
@@ -195,7 +193,6 @@ export class CoordinatorShell implements Service {
       propose: (command, done, how) => this.#propose(command, done, how),
       whenDurable: (done) => this.#replica.whenDurable!(done, { linger: true }),
       address: options.address,
-      canReserve: () => this.#allows('reserve'),
       metrics: this.#metrics,
     })
     this.#settleWaiters = new SettleWaiters({
@@ -311,21 +308,8 @@ export class CoordinatorShell implements Service {
     this.#propose({ kind: 'reportBranch', ...report, now: this.#now() }, reply)
   }
 
-  /** Whether AT branches can be withdrawn now. */
-  get canWithdraw(): boolean {
-    return this.#allows('withdraw')
-  }
-
-  #allows(feature: 'withdraw' | 'reserve'): boolean {
-    return this.#options.allowsRecord?.(feature) ?? this.#options.journal.confirm === undefined
-  }
-
-  /** Without {@link canWithdraw}, the branch counts as failed and keeps its locks. */
   withdrawBranch(xid: string, branchId: number, reply: Reply): void {
-    if (this.canWithdraw)
-      return this.#propose({ kind: 'withdrawBranch', xid, branchId, now: this.#now() }, reply)
-    const status = BranchStatus.PhaseOne_Failed
-    this.reportBranch({ xid, branchId, status, applicationData: '' }, reply)
+    this.#propose({ kind: 'withdrawBranch', xid, branchId, now: this.#now() }, reply)
   }
 
   globalReport(xid: string, status: GlobalStatus, reply: Reply): void {

@@ -39,7 +39,7 @@ const codesByRequestType: Readonly<Record<number, ExceptionCode>> = {
   [MessageType.GlobalBegin]: ExceptionCode.BeginFailed,
   [MessageType.BranchRegister]: ExceptionCode.BranchRegisterFailed,
 }
-/** Clients of earlier releases would retry these after the exception codes of a failed store. */
+/** A denial of these gets its own exception code, because those of a failed store invite a retry. */
 const branchRequestTypes = new Set<number>([MessageType.BranchRegister, MessageType.BranchReport])
 
 /** The error for a request that was not executed, so that any client may send it again. */

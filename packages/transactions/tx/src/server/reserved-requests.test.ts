@@ -144,7 +144,7 @@ async function startRecovered(t: TestContext) {
   const earlier = await start(t, { journal: createFileJournal({ dir }) })
   const xids = (await earlier.client.reserve(2, 1000)) as [string, string]
   await cleanUpAll(earlier.cleanUps)
-  const carryPolicy = { isEnabled: () => true, trustsAnonymous: () => true }
+  const carryPolicy = { trustsAnonymous: () => true }
   return { xids, ...(await start(t, { journal: createFileJournal({ dir }), carryPolicy })) }
 }
 
@@ -198,10 +198,4 @@ test('a full disk, a long timeout and a large count refuse a reservation', async
   journal.setFull(true)
   await assert.rejects(client.reserve(1), /SETTEE_JOURNAL_FULL/)
   assert.equal(await client.rollback(xid!), 'Rollbacked')
-})
-
-test('without the offer, a busy client waits for each begin', async (t) => {
-  const { runsAhead, client } = await startBusy(t, { allowsRecord: () => false })
-  assert.equal(await runsAhead(), false)
-  await assert.rejects(client.reserve(1))
 })

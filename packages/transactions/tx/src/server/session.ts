@@ -143,7 +143,7 @@ export class Session implements Channel {
     return this.#connection.isOpen
   }
 
-  /** Whether the client declines the branches of other databases. Both features came with 0.4.0. */
+  /** Whether the client declines the branches of other databases. Every Settee client does, and asks for constraint locks. */
   get checksDatabase(): boolean {
     return this.#identity?.extraData.includes(asksForConstraintLocks) === true
   }
@@ -309,8 +309,7 @@ export class Session implements Channel {
     const [shell, { extraData }] = [this.#shell, this.#identity!]
     const carryOffer = offerCarrying(shell, this, extraData)
     if (!extraData.includes(asksForOffers)) return carryOffer
-    const offers = shell.canWithdraw ? carryOffer + withdrawalOffer : carryOffer
-    return shell.begins.canReserve ? offers + reservationOffer : offers
+    return carryOffer + withdrawalOffer + reservationOffer
   }
 
   #commit({ xid, extraData }: GlobalCommitRequest, reply: Reply): void {

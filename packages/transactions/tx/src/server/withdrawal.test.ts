@@ -57,15 +57,6 @@ test('a withdrawal after the commit is refused', async (t) => {
   await assert.rejects(stock.withdraw(xid, branchId), /committed/)
 })
 
-test('beside an earlier release, the branch keeps its lock, and is not called', async (t) => {
-  const { client, stock, state } = await start(t, { allowsRecord: () => false })
-  const xid = await client.begin()
-  await stock.withdraw(xid, await stock.branch(xid, 'item:1'))
-  assert.equal(state.locks.size, 1)
-  await client.commit(xid)
-  assert.deepEqual([state.transactions.size, stock.orders], [0, []])
-})
-
 test('a branch that has waited gets a higher id than one that has overtaken it', async (t) => {
   const { client, stock } = await start(t)
   const [xid, holder] = [await client.begin(), await client.begin()]

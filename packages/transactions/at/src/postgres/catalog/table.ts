@@ -153,7 +153,7 @@ export interface Table {
   readonly expressionEffect: Effect
   /** Whether it has the capture trigger. For a view: whether the database has such triggers. */
   readonly isCaptured: boolean
-  /** Whether Seata's clients and releases before 0.4.0 can undo its changes. */
+  /** Whether Seata's clients can undo its changes. */
   readonly isPortable: boolean
   /** If set, every change is refused. */
   readonly obstacle: Obstacle | undefined
