@@ -3,8 +3,11 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { startConsumer } from '../../packages/work/mq/test/support/remoting-consumer.ts'
-import { connectRemoting, endOf } from '../../packages/work/mq/test/support/remoting-fixture.ts'
+import { startConsumer } from '../../packages/work/rocketmq/test/support/remoting-consumer.ts'
+import {
+  connectRemoting,
+  endOf,
+} from '../../packages/work/rocketmq/test/support/remoting-fixture.ts'
 import { checkOut } from '../src/checkout.ts'
 import { anyPorts, eventually, runSettee, startControlPlane } from '../src/processes.ts'
 import { readReleaseCommits } from '../src/published.ts'

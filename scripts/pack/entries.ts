@@ -20,6 +20,9 @@ import { builtEntriesOf, packagesOf } from './packages.ts'
 
 const ownManifest = 'packages/product/settee/package.json'
 
+/** Their files are written by hand, because they replace an export of `@settee/NAME`. */
+const extendedEntries: ReadonlySet<string> = new Set(['mq'])
+
 type Ranges = Record<string, string>
 
 /** The text of both manifests, by their paths from the root. */
@@ -59,6 +62,7 @@ function withEntries(
     ([, target]) => target['@settee/source']?.startsWith('./src/entries/') !== true,
   )
   for (const name of names.toSorted()) {
+    if (extendedEntries.has(name)) continue
     if (exported.some(([key]) => key === `./${name}`)) {
       throw new Error(`"settee/${name}" exists already, so "@settee/${name}" needs another name`)
     }

@@ -137,8 +137,8 @@ export function checkErrorCodes(repository: Repository): Problem[] {
   return problems
 }
 
-/** The published code of every package except the driver layer. */
-const driverUsers = /^packages\/[^/]+\/(?!drivers\/)[^/]+\/src\//
+/** The published code of every package except the driver layer, and sharding's routed connections. */
+const driverUsers = /^packages\/[^/]+\/(?!drivers\/|dbproxy\/src\/routed\/)[^/]+\/src\//
 
 /** Members of Zod, Express and Node's sockets, which are not database drivers. */
 const foreignMembers: ReadonlySet<string> = new Set(['_zod', '_router', '_parent'])

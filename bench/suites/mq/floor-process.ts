@@ -7,9 +7,9 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { reportReady } from '@settee/bench'
 import { createGroupCommit, FloorLog } from '@settee/bench/floor-log'
-import { calls, pathOf } from '../../../packages/work/mq/src/rocketmq/protocol/messages.ts'
-import { queueOf } from '../../../packages/work/mq/src/rocketmq/server/routes.ts'
-import { ok as status } from '../../../packages/work/mq/src/rocketmq/server/status-codes.ts'
+import { calls, pathOf } from '../../../packages/work/rocketmq/src/grpc/protocol/messages.ts'
+import { queueOf } from '../../../packages/work/rocketmq/src/grpc/server/routes.ts'
+import { ok as status } from '../../../packages/work/rocketmq/src/grpc/server/status-codes.ts'
 
 const headers = { ':status': 200, 'content-type': 'application/grpc' }
 const sendPath = pathOf('SendMessage')

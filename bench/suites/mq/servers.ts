@@ -7,13 +7,8 @@ import { startProcess, type BenchOptions, type BenchProcess } from '@settee/benc
 import { createApp } from '@settee/boot'
 import { startCoordinator } from '../../../interop/suites/rocketmq/coordinator.ts'
 import { startRocketMq } from '../../../interop/suites/rocketmq/server.ts'
-import {
-  consume,
-  producer,
-  queueSettings,
-  topic,
-  type SendOptions,
-} from '../../../packages/work/mq/src/index.ts'
+import { consume, producer, topic, type SendOptions } from '../../../packages/work/mq/src/index.ts'
+import { queueSettings } from '../../../packages/work/rocketmq/src/client/link.ts'
 
 export interface Server {
   readonly pid: number

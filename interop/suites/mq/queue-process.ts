@@ -7,9 +7,8 @@ import { createApp, http } from '@settee/boot'
 import { answerLines } from '@settee/interop/lines'
 import { eventually } from '@settee/interop/report'
 import { tx } from '@settee/tx/internal/module'
-import { brokerOf, mq } from '../../../packages/work/mq/src/module.ts'
-import { remoting } from '../../../packages/work/mq/src/remoting/module.ts'
-import { rocketmq } from '../../../packages/work/mq/src/rocketmq/module.ts'
+import { brokerOf } from '../../../packages/work/mq/src/module.ts'
+import { mq, remoting, rocketmq } from '../../../packages/work/rocketmq/src/module.ts'
 
 const access = new TestAccess()
 const app = await createApp({ name: 'settee' })

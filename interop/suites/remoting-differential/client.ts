@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { untilWith } from '@settee/test-support/until'
-import { requestCodes } from '../../../packages/work/mq/src/remoting/protocol/codes.ts'
-import type { Frame } from '../../../packages/work/mq/src/remoting/protocol/frame.ts'
+import { requestCodes } from '../../../packages/work/rocketmq/src/remoting/protocol/codes.ts'
+import type { Frame } from '../../../packages/work/rocketmq/src/remoting/protocol/frame.ts'
 import {
   connectRemoting,
   type RemotingClient,
-} from '../../../packages/work/mq/test/support/remoting-fixture.ts'
+} from '../../../packages/work/rocketmq/test/support/remoting-fixture.ts'
 import { formatValue } from './comparison.ts'
 import { decodeMessages, type Received } from './messages.ts'
 import { onBoth, type Pair, type Side } from './pair.ts'

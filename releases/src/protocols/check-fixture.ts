@@ -1,7 +1,7 @@
 /** Opens the fixture of the remoting protocol, message filters and Nacos with today's code. */
 import assert from 'node:assert/strict'
 import type { RunningApp } from '@settee/boot'
-import { startConsumer } from '../../../packages/work/mq/test/support/remoting-consumer.ts'
+import { startConsumer } from '../../../packages/work/rocketmq/test/support/remoting-consumer.ts'
 import { createApi, eventually } from '../processes.ts'
 import { readRecord, snapshotFiles, unpackFixture } from '../releases.ts'
 import { commitHalfMessage } from './half-message.ts'

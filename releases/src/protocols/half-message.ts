@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import {
   decodeMessages,
   type RemotingClient,
-} from '../../../packages/work/mq/test/support/remoting-fixture.ts'
+} from '../../../packages/work/rocketmq/test/support/remoting-fixture.ts'
 import { eventually } from '../processes.ts'
 
 const requestCodes = { heartbeat: 34, endTransaction: 37, checkTransaction: 39 }

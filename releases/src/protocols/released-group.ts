@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { RunningApp } from '@settee/boot'
 import { brokerOf } from '@settee/mq/internal/module'
-import { startConsumer } from '../../../packages/work/mq/test/support/remoting-consumer.ts'
+import { startConsumer } from '../../../packages/work/rocketmq/test/support/remoting-consumer.ts'
 import { waitForResponses } from '../data/responses.ts'
 import { createApi, eventually } from '../processes.ts'
 import { addressOf, connectClient } from './server.ts'

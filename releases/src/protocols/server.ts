@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { RunningApp } from '@settee/boot'
 import { NacosClient } from '@settee/nacos/internal'
 import { createControlPlane } from '@settee/server'
-import { connectRemoting } from '../../../packages/work/mq/test/support/remoting-fixture.ts'
+import { connectRemoting } from '../../../packages/work/rocketmq/test/support/remoting-fixture.ts'
 import { anyPorts } from '../processes.ts'
 
 /** The consumers of the first round are in the queue's snapshot, and those of the second in its log. */

@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict'
 import type { RunningApp } from '@settee/boot'
 import { brokerOf } from '@settee/mq/internal/module'
-import { startConsumer } from '../../../packages/work/mq/test/support/remoting-consumer.ts'
+import { startConsumer } from '../../../packages/work/rocketmq/test/support/remoting-consumer.ts'
 import { runWriter } from '../run-writer.ts'
 import { releaseGroup } from './released-group.ts'
 import { connectClient, filter, registerInstance, startServer, topics } from './server.ts'

@@ -20,7 +20,7 @@ import { listenFor, startSidecar } from '../../../packages/sidecars/mesh/test/su
 import {
   createCaller,
   pushReceive,
-} from '../../../packages/work/mq/test/support/rocketmq-fixture.ts'
+} from '../../../packages/work/rocketmq/test/support/rocketmq-fixture.ts'
 import {
   sharedToken,
   type AccessSite,

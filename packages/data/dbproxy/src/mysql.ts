@@ -8,19 +8,12 @@
  * await sharded({ rules, pools, tx }).execute('SELECT * FROM orders WHERE customer = ?', [7])
  * ```
  */
-import { ignore } from '@settee/drivers/internal'
-import {
-  adoptConnection,
-  callbackPoolOf,
-  copyWith,
-  createPoolLike,
-  isPoolClosed,
-  socketlessOptions,
-  type Connection,
-  type DriverPool,
-  type Mysql2PoolLike,
-} from '@settee/drivers/internal/mysql'
+import { callbackPoolOf, type Mysql2PoolLike } from '@settee/drivers/internal/mysql'
 import { checkDriver } from '@settee/drivers/internal/versions'
+import { copyWith, type Connection } from './routed/mysql/link.ts'
+import { adoptConnection, createPoolLike, type DriverPool } from './routed/mysql/adopt.ts'
+import { isPoolClosed, socketlessOptions } from './routed/mysql/adopt.ts'
+import { ignore } from './routed/pending-work.ts'
 import { mapPools, type Pools } from './shards/given-pools.ts'
 import { createEngine, type Engine } from './engine/engine.ts'
 import type { EngineOptions } from './engine/options.ts'
@@ -128,7 +121,7 @@ function openEngine(options: EngineOptions<Mysql2PoolLike>): OpenedEngine {
 
 /** Returns the callback pool, which mysql2's promise API wraps. */
 function toCallbackPool(userPool: unknown): DriverPool {
-  const pool = callbackPoolOf(userPool)
+  const pool = callbackPoolOf(userPool) as DriverPool | undefined
   if (pool !== undefined) {
     checkDriver(pool, 'mysql2')
     return pool

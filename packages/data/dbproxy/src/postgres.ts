@@ -8,7 +8,6 @@
  * await pool.query('SELECT * FROM orders WHERE customer = $1', [7])
  * ```
  */
-import { ignore } from '@settee/drivers/internal'
 import {
   isDriverPool,
   queryClassOf,
@@ -16,15 +15,11 @@ import {
   type PgModuleLike,
   type PgPool,
 } from '@settee/drivers/internal/postgres'
-import {
-  extendClient,
-  extendPool,
-  type ClientClass,
-  type DriverPool,
-  type PoolClass,
-} from '@settee/drivers/internal/postgres-routed'
 import { checkDriver } from '@settee/drivers/internal/versions'
 import { tolerateLostConnections } from '@settee/kit/internal'
+import { extendClient, extendPool } from './routed/postgres/classes.ts'
+import type { ClientClass, DriverPool, PoolClass } from './routed/postgres/classes.ts'
+import { ignore } from './routed/pending-work.ts'
 import { mapPools, type Pools } from './shards/given-pools.ts'
 import { createEngine } from './engine/engine.ts'
 import type { EngineOptions } from './engine/options.ts'

@@ -9,21 +9,6 @@ export { memoize } from './memoize.ts'
 export { outsideXid, type OutsideWrites } from './outside-writes.ts'
 export { bindPrismaClient } from './prisma/data-loader.ts'
 export { otherTransaction, refuse } from './refuse.ts'
-export { ignore } from './routed/pending-work.ts'
-export type {
-  Call,
-  Cell,
-  CellSource,
-  Column,
-  Link,
-  LinkReader,
-  LinkRow,
-  Reader,
-  RoutedSession,
-  RouteOutcome,
-  Statement,
-  Summary,
-} from './routed/ports.ts'
 export {
   inDriver,
   maxNameLength,

@@ -8,7 +8,6 @@ import {
 } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
-import { accountMethods } from './accounts/api.ts'
 import { leftoverMethods } from './admin/leftover-api.ts'
 import { pauseMethods } from './admin/pause-api.ts'
 import { halfMethods } from './half-api.ts'
@@ -412,7 +411,6 @@ export const mqApi = defineContract('settee.Mq', {
     }),
     response: countResponse,
   }),
-  ...accountMethods,
   subscribe: method({
     http: 'POST /topics/:topic/groups/:group/subscribe',
     role: 'admin',

@@ -2,7 +2,6 @@
 import { formatInstant, quoteName, renderFields, renderKeyChanges } from '@settee/boot/internal/cli'
 import { renderTable, type MethodCommand, type ModuleCli } from '@settee/boot/internal/cli'
 import { several } from '@settee/kit/internal'
-import { accountCommands, importCommand } from './accounts/cli.ts'
 import type { mqApi } from './api.ts'
 import { completeRequests } from './cli/complete-requests.ts'
 import { pruneCommand } from './cli/leftovers.ts'
@@ -129,7 +128,6 @@ export const cli: ModuleCli<Methods> = {
       render: ({ isChanged }, { topic }) =>
         `The topic ${quoteName(topic)} ${isChanged ? 'is open. Remoting clients notice within a minute' : 'was already open'}.`,
     },
-    ...accountCommands,
     ...halfCommands,
     prune: pruneCommand,
     dismiss: { render: ({ count }) => `Closed ${several(count, 'incident')}.` },
@@ -153,5 +151,5 @@ export const cli: ModuleCli<Methods> = {
             ].join('\n'),
     },
   },
-  commands: [tailCommand, importCommand],
+  commands: [tailCommand],
 }

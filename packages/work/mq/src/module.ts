@@ -5,7 +5,6 @@ import type { AppContext, DurableReads, Module, ModuleInstance } from '@settee/b
 import { assert } from '@settee/kit/internal'
 import type { Secret, Timer } from '@settee/kit/internal'
 import { findLocalConfirms } from '@settee/tx/internal/module'
-import { AccountStore } from './accounts/account-store.ts'
 import { mqApi } from './api.ts'
 import { measureQueue, metrics } from './metrics.ts'
 import { showTarget, QueueMonitor } from './admin/queue-monitor.ts'
@@ -39,7 +38,6 @@ export const mq: Module = defineModule({
     })
     const server = createBoltServer(broker, ctx, config.host, config.port, config['max-clients'])
     ctx.access.onChange(() => broker.endReceives())
-    const accounts = new AccountStore(ctx)
     const monitor = new QueueMonitor(broker)
     const periodicTasks = createPeriodicTasks(broker, ctx, monitor, config['target-token'])
     const listenerGroup: ListenerGroup = new ListenerGroup(server)
@@ -48,8 +46,6 @@ export const mq: Module = defineModule({
     )
     return {
       broker,
-      accounts,
-      cannotLeadReason: () => accounts.incidents()[0]?.message,
       listenerGroup,
       storage,
       accessResources: describeResources(broker),
@@ -69,13 +65,12 @@ export const mq: Module = defineModule({
         const { address, connectionCount } = server
         return listenerGroup.hasStarted ? [{ address, protocol: 'Bolt v1', connectionCount }] : []
       },
-      ...createAdminApi(ctx, storage, monitor, accounts),
+      ...createAdminApi(ctx, storage, monitor),
     }
   },
 })
 
-/** `parts` is the deprecated name of `modules`. */
-type ModuleList = Pick<AppContext, 'modules'> | Pick<AppContext, 'parts'>
+type ModuleList = Pick<AppContext, 'modules'>
 
 /** Returns the broker of this process. The calling module must be listed after {@link mq}. */
 export function brokerOf(ctx: ModuleList): Broker {
@@ -102,10 +97,19 @@ export async function verifyQueueFile(
   await queueInstanceOf(ctx).storage.damage?.verify(name)
 }
 
+/** Whether this process runs the queue, and is not only its client. */
+export function hasQueue(ctx: ModuleList): boolean {
+  return ctx.modules.some(isQueue)
+}
+
+/** Another package may extend the module, so it is known by its settings. */
+function isQueue({ module }: ModuleList['modules'][number]): boolean {
+  return module.settings === settings
+}
+
 /** Whether this process has a queue whose messages are in the journal's database. */
 export function isQueueInDatabase(ctx: Pick<AppContext, 'modules'>): boolean {
-  const hasQueue = ctx.modules.some(({ module }) => module === mq)
-  return hasQueue && queueInstanceOf(ctx).storage.choice.machine.isInUse
+  return hasQueue(ctx) && queueInstanceOf(ctx).storage.choice.machine.isInUse
 }
 
 function queueInstanceOf(ctx: ModuleList): {
@@ -113,8 +117,7 @@ function queueInstanceOf(ctx: ModuleList): {
   listenerGroup: ListenerGroup
   storage: QueueStorage
 } {
-  const modules = 'modules' in ctx ? ctx.modules : ctx.parts
-  const instance = modules.find(({ module }) => module === mq)?.instance
+  const instance = ctx.modules.find(isQueue)?.instance
   assert(instance !== undefined, 'the mq module is listed before the modules that use its broker')
   return instance as ReturnType<typeof queueInstanceOf>
 }
@@ -164,11 +167,9 @@ function createAdminApi(
   ctx: AppContext,
   storage: QueueStorage,
   monitor: QueueMonitor,
-  accounts: AccountStore,
 ): ModuleInstance<typeof mqApi.methods> & DurableReads {
   const { broker } = storage
   const create = async () => ({
-    ...(await import('./accounts/handlers.ts')).createAccountHandlers(ctx, accounts, broker),
     ...(await import('./admin/store-handlers.ts')).createStoreHandlers(storage),
     ...(await import('./admin/handlers.ts')).createHandlers(
       broker,
@@ -181,8 +182,8 @@ function createAdminApi(
   return {
     ...lazyHandlers(mqApi, 'SETTEE_MQ_NOT_FOUND', create),
     whenDurable: () => (broker.store.hasLingeringRecords ? broker.store.durable() : undefined),
-    incidents: () => [...storage.incidents(), ...monitor.incidents(), ...accounts.incidents()],
-    recordOf({ body: _body, values: _values, accounts: _secrets, dryRun, target, ...rest }) {
+    incidents: () => [...storage.incidents(), ...monitor.incidents()],
+    recordOf({ body: _body, values: _values, dryRun, target, ...rest }) {
       if (dryRun === true) return null
       return typeof target === 'string' ? { ...rest, target: showTarget(target) } : rest
     },

@@ -1,10 +1,8 @@
 /** A cluster node with a queue, in its own process. It reports its status periodically. */
 import { createApp } from '@settee/boot'
 import { cluster } from '@settee/cluster/internal/module'
+import { mq, remoting, rocketmq } from '@settee/rocketmq/internal/module'
 import type { ReplicaView } from '../src/api.ts'
-import { mq } from '../src/module.ts'
-import { remoting } from '../src/remoting/module.ts'
-import { rocketmq } from '../src/rocketmq/module.ts'
 
 const app = createApp({ name: 'settee' }).use(cluster).use(mq).use(rocketmq).use(remoting)
 const node = await app.start({ argv: process.argv.slice(2) })

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { test } from 'node:test'
+import { connectRemoting, requestCodes, responseCodes } from '@settee/test-support/remoting'
+import type { RemotingClient } from '@settee/test-support/remoting'
 import { until } from '@settee/test-support/until'
 import { sharePostgres } from '@settee/databases/shared'
 import { processLogger, sleep, systemClock } from '@settee/kit'
@@ -9,10 +11,8 @@ import { openBroadcast } from '../src/client/broadcast.ts'
 import { planOf } from '../src/client/consume.ts'
 import { ack, type Delivery, type Engine } from '../src/protocol/engine.ts'
 import { blankEnvelope } from '../src/protocol/message.ts'
-import { requestCodes, responseCodes } from '../src/remoting/protocol/codes.ts'
 import { NodeProcesses, receiveSome } from './support/nodes.ts'
 import { databaseUrl } from './support/queue-store.ts'
-import { connectRemoting, type RemotingClient } from './support/remoting-fixture.ts'
 
 interface Broker {
   readonly brokerName: string

@@ -2,11 +2,11 @@
 import {
   startConsumer,
   type RemotingConsumer,
-} from '../../../../packages/work/mq/test/support/remoting-consumer.ts'
+} from '../../../../packages/work/rocketmq/test/support/remoting-consumer.ts'
 import {
   connectRemoting,
   type RemotingClient,
-} from '../../../../packages/work/mq/test/support/remoting-fixture.ts'
+} from '../../../../packages/work/rocketmq/test/support/remoting-fixture.ts'
 import { eventually } from '../../processes.ts'
 import type { Round, RunningNode } from '../fixture.ts'
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import {
   adminCodes,
   requestCodes,
-} from '../../../../packages/work/mq/test/support/stored-formats.ts'
+} from '../../../../packages/work/rocketmq/test/support/internals.ts'
 import { waitForResponses } from '../../data/responses.ts'
 import { eventually } from '../../processes.ts'
 import type { Round, RunningNode } from '../fixture.ts'

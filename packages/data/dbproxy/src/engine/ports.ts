@@ -11,23 +11,11 @@
  * come back as a {@link Reader}. The connections create the reader's rows; the engine only orders,
  * counts and drops rows.
  */
-import type { Cell, Link, LinkReader, RoutedSession } from '@settee/drivers/internal'
 import type { Resource } from '@settee/tx/internal/resource'
 import type { KeyType } from '../core/rules.ts'
-
-export type {
-  Call,
-  Cell,
-  CellSource,
-  Column,
-  Link,
-  LinkReader,
-  LinkRow,
-  RouteOutcome as Outcome,
-  Reader,
-  Statement,
-  Summary,
-} from '@settee/drivers/internal'
+import type { Cell, Link, LinkReader, RoutedSession } from '../routed/ports.ts'
+export type { Call, Cell, CellSource, Column, Link, LinkReader, LinkRow } from '../routed/ports.ts'
+export type { Reader, RouteOutcome as Outcome, Statement, Summary } from '../routed/ports.ts'
 
 export type DialectName = 'postgres' | 'mysql'
 

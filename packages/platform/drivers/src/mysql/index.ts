@@ -11,6 +11,7 @@ export {
 } from './intercept.ts'
 export { emitterBehind } from './mariadb-driver.ts'
 export {
+  callbackPoolOf,
   isExecute,
   isPrepare,
   isQuery,
@@ -23,6 +24,7 @@ export {
   type QueryCommand,
   type QueryFactory,
   type ResultHeader,
+  type ResultCallback,
 } from './mysql2-driver.ts'
 export { isIntercepted, sourceBeside } from './mysql2-pool.ts'
 export { asSent } from './mysql2-text.ts'
@@ -32,16 +34,6 @@ export { InternalSession } from './own-statements.ts'
 export { createMysqlIdentity } from './identity.ts'
 export { createRotatingSource, type RotatingSource } from './rotating-source.ts'
 export { resourceIdOf } from './resource-id.ts'
-export {
-  adoptConnection,
-  callbackPoolOf,
-  createPoolLike,
-  isPoolClosed,
-  socketlessOptions,
-  type DriverPool,
-} from './routed/adopt.ts'
-export { assembleMysqlRow } from './routed/assemble-row.ts'
-export { copyWith, type Connection } from './routed/link.ts'
 export { errnoOf } from './server-errors.ts'
 export {
   ServerStatus,

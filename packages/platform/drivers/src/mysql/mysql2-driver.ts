@@ -208,3 +208,12 @@ export function sqlOf(command: Mysql2Command): string | undefined {
   if (isExecute(command)) return command.sql ?? command.statement?.query
   return undefined
 }
+
+/**
+ * Returns the callback pool, unwrapping a promise pool if necessary; undefined for any other value.
+ */
+export function callbackPoolOf(value: unknown): Mysql2Pool | undefined {
+  const pool: unknown = (value as { pool?: unknown } | undefined)?.pool ?? value
+  const isPool = typeof pool === 'object' && pool !== null && '_allConnections' in pool
+  return isPool ? (pool as Mysql2Pool) : undefined
+}

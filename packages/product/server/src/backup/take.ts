@@ -17,7 +17,8 @@ import { holdLogFiles, readLegacyState, type HeldFile } from '@settee/journal/in
 import { hasProblem, openSqlite, Tables } from '@settee/journal/internal/tables'
 import { isSetteeError, processLogger } from '@settee/kit/internal'
 import { fileStream } from '@settee/mq/internal/backup'
-import { brokerOf, isQueueInDatabase, mq, verifyQueueFile } from '@settee/mq/internal/module'
+import { brokerOf, hasQueue as runsQueue, isQueueInDatabase } from '@settee/mq/internal/module'
+import { verifyQueueFile } from '@settee/mq/internal/module'
 import { tx } from '@settee/tx/internal/module'
 import { serverError } from '../errors.ts'
 import { version } from '../version.ts'
@@ -64,7 +65,7 @@ export async function* takeOnline(
   const state = await readRunning(ctx, resources)
   const holdQueueFiles = () =>
     holdLogFiles(join(dataDir!, 'mq'), brokerOf(ctx).store.journal, resources)
-  const hasQueue = dataDir !== null && ctx.modules.some(({ module }) => module === mq)
+  const hasQueue = dataDir !== null && runsQueue(ctx)
   const queue = hasQueue && !state.queueLog ? await withRetries(holdQueueFiles) : undefined
   // Confirm that this node is still the leader. If another node has taken over, this node's queue
   // may be older than the journal cut.

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test'
 import type { RunningApp } from '@settee/boot'
 import { topic } from '@settee/mq'
 import type { Quarantined } from '@settee/mq/internal/api'
-import { brokerOf, mq, verifyQueueFile } from '@settee/mq/internal/module'
+import { brokerOf, verifyQueueFile } from '@settee/mq/internal/module'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import { checkBackup, repairDatabase, restoreBackup } from '../../src/backup/index.ts'
@@ -40,7 +40,7 @@ async function fill(t: TestContext, url: string, settings = {}) {
 }
 
 function listIncidents({ context }: RunningApp): string[] {
-  const { instance } = context.modules.find(({ module }) => module === mq)!
+  const { instance } = context.modules.find(({ module }) => module.name === 'mq')!
   return instance.incidents!()
     .map(({ kind }) => kind!)
     .filter((kind) => /damaged|quarantined|table/.test(kind))

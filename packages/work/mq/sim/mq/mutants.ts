@@ -4,7 +4,7 @@
 import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
-export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
+export const mutants: readonly PlantedBug[] = defineBugs(['mq', 'rocketmq'], {
   'added-tag-is-filtered': ['server/tag-rollouts', 'unionOf([policy, selection])', 'policy'],
   'tags-are-lost-beside-a-filter': ['core/selection', 'filters ?? formatTagFilter(tags)', 'filters ?? []', { knownSeeds: [15] }],
   'filter-is-not-applied': ['server/dispatcher', '!selects(selection, message)', '!selects({ tags: selection.tags }, message)'],
@@ -13,18 +13,18 @@ export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
   'lingering-ack-is-answered': ['server/broker', 'await this.store.durable(mayLinger)', 'if (!mayLinger) await this.store.durable()'],
   'recalled-id-stays-taken': ['server/duplicates', 'recent.find(endOf(name)) !== 0', 'true'],
   'hand-over-ends-before-flush': ['server/carried-messages', 'await broker.send(message)', 'broker.send(message).catch(() => {})'],
-  'remoting-commit-covers-other-queues': ['core/commit-steps', 'progress.offsets.with(queue, offset)', 'progress.offsets.map((one) => Math.max(one, offset))', { knownSeeds: [12] }],
-  'remoting-commit-acknowledges-retries': ['remoting/groups/committer', 'reader.deliveredTasks.has(task)', 'true', { knownSeeds: [4, 8] }],
-  'remoting-late-commit-rewinds': ['remoting/groups/committer', 'commit.isRewind && isValid()', 'isValid()', { knownSeeds: [60, 16] }],
-  'remoting-commit-undoes-replay': ['remoting/groups/committer', 'reader.moveCount ??= isReplaying ? -1 : subscription.moveCount', 'if (reader.queue >= 0) return false'],
+  'remoting-commit-covers-other-queues': ['rocketmq/src/remoting/groups/commit-steps', 'progress.offsets.with(queue, offset)', 'progress.offsets.map((one) => Math.max(one, offset))', { knownSeeds: [12] }],
+  'remoting-commit-acknowledges-retries': ['rocketmq/src/remoting/groups/committer', 'reader.deliveredTasks.has(task)', 'true', { knownSeeds: [4, 8] }],
+  'remoting-late-commit-rewinds': ['rocketmq/src/remoting/groups/committer', 'commit.isRewind && isValid()', 'isValid()', { knownSeeds: [60, 16] }],
+  'remoting-commit-undoes-replay': ['rocketmq/src/remoting/groups/committer', 'reader.moveCount ??= isReplaying ? -1 : subscription.moveCount', 'if (reader.queue >= 0) return false'],
   'remoting-offsets-miss-snapshot': ['core/snapshot', 'state.subscriptions.get(id)!.progress = progress', 'void [id, progress]', { knownSeeds: [16] }],
-  'remoting-locks-are-forgotten': ['remoting/groups/queue-locks', 'if (locks?.some(Boolean)) this', 'if (locks === null) this', { knownSeeds: [12] }],
-  'remoting-added-tag-is-passed': ['remoting/groups/queue-pull', "if (demand === 'current') return release", "if (demand === 'current') return undefined", { knownSeeds: [16] }],
-  'remoting-send-back-is-not-flushed': ['remoting/groups/consumer-groups', 'this.#delayLevels)\n    await this.broker.store.durable()', 'this.#delayLevels)', { knownSeeds: [764] }],
+  'remoting-locks-are-forgotten': ['rocketmq/src/remoting/groups/queue-locks', 'if (locks?.some(Boolean)) this', 'if (locks === null) this', { knownSeeds: [12] }],
+  'remoting-added-tag-is-passed': ['rocketmq/src/remoting/groups/queue-pull', "if (demand === 'current') return release", "if (demand === 'current') return undefined", { knownSeeds: [16] }],
+  'remoting-send-back-is-not-flushed': ['rocketmq/src/remoting/groups/consumer-groups', 'this.#delayLevels)\n    await this.broker.store.durable()', 'this.#delayLevels)', { knownSeeds: [764] }],
   'remoting-pull-is-not-flushed': ['server/topic-reader', 'if (!store.isDurable) await store.durable()\n  const { firstSegment } = store.state', 'const { firstSegment } = store.state', { knownSeeds: [44] }],
   'remoting-retry-offset-ends-with-lease': ['core/apply', "if (kind !== 'release') subscription.retries", 'subscription.retries', { knownSeeds: [140, 224] }],
   'remoting-retry-offsets-miss-log': ['core/retry-places', 'if (places !== undefined)', 'if (places === null)'],
-  'remoting-commit-covers-passed-retry': ['remoting/groups/retry-queue', 'if (!place.isReserved)', 'if (place === null)', { knownSeeds: [168] }],
+  'remoting-commit-covers-passed-retry': ['rocketmq/src/remoting/groups/retry-queue', 'if (!place.isReserved)', 'if (place === null)', { knownSeeds: [168] }],
   'remoting-growth-moves-keys': ['core/queue-layout', 'offset < end : hasKey(keptKeys, order)', 'offset < end : offset < end', { knownSeeds: [148, 80] }],
   'remoting-growth-misses-keys': ['server/topic-queues', 'keys.add(entryAt(loaded, offset).order)', 'void entryAt', { knownSeeds: [16] }],
   'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(topic, page, offset)]!', 'Math.max(...ends)', { knownSeeds: [12] }],

@@ -1,8 +1,8 @@
 /** A simulated producer of all kinds of messages. It retries every send that gets no response. */
 import { ByteWriter } from '@settee/wire/internal'
+import { placeMessage } from '../../../rocketmq/test/support/internals.ts'
 import type { Stored } from '../../src/protocol/engine.ts'
 import { blankEnvelope, envelope, type Envelope } from '../../src/protocol/message.ts'
-import { placeMessage } from '../../src/remoting/queues.ts'
 import type { Broker } from '../../src/server/broker.ts'
 import { storeCarriedMessage } from '../../src/server/carried-messages.ts'
 import type { Machine } from './machine.ts'

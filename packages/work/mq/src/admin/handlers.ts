@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto'
 import type { AdminHandlers, AppContext } from '@settee/boot/internal'
 import { oneLine, several } from '@settee/kit/internal'
-import type { accountMethods } from '../accounts/api.ts'
 import type { mqApi, TopicView } from '../api.ts'
 import type { ReplicatedQueue } from '../replication/replicated-queue.ts'
 import { closureOf } from '../core/operator-options.ts'
@@ -23,10 +22,7 @@ import { subscriptionHandlers } from './subscriptions.ts'
 import type { QueueMonitor } from './queue-monitor.ts'
 import { halfHandlers } from './half-handlers.ts'
 
-type Handlers = Omit<
-  AdminHandlers<typeof mqApi.methods>,
-  'store' | 'move' | keyof typeof accountMethods
->
+type Handlers = Omit<AdminHandlers<typeof mqApi.methods>, 'store' | 'move'>
 
 const maxListedHalves = 100
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createApp } from '@settee/boot'
+import { queueSettings } from '@settee/rocketmq/internal/client'
 import { startQueueFixture } from '../../test/support/client-fixture.ts'
 import { consume, topic, type ConsumeOptions } from '../index.ts'
 
@@ -73,9 +74,14 @@ test('an application with a bad filter does not start', async (t) => {
 })
 
 test('broadcast on RocketMQ is refused at the start', async () => {
-  const app = createApp({ name: 'cache' }).use(listen().module)
+  const app = createApp({ name: 'cache' }).use([queueSettings, listen().module])
   await assert.rejects(
     app.start({ argv: ['--mq.rocketmq=127.0.0.1:1'] }),
     /cannot be consumed with broadcast/,
   )
+})
+
+test('--mq.rocketmq without the client of RocketMQ is refused at the start', async () => {
+  const app = createApp({ name: 'cache' }).use(listen().module)
+  await assert.rejects(app.start({ argv: ['--mq.rocketmq=127.0.0.1:1'] }), /needs the client/)
 })

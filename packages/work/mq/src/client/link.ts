@@ -3,10 +3,10 @@
  */
 import { clientIdOf } from '@settee/bolt/internal'
 import { defineModule, type AppContext, type Module } from '@settee/boot/internal'
-import type { Config, ConfigSchema } from '@settee/kit/internal'
+import type { Clock, Config, ConfigSchema, Logger, Random, Secret } from '@settee/kit/internal'
+import { badOption } from '../errors.ts'
 import type { Engine } from '../protocol/engine.ts'
 import { FrameEngine } from './frame-engine.ts'
-import { linkRocketMq } from './rocketmq-link.ts'
 
 export const settings = {
   rocketmq: {
@@ -33,19 +33,38 @@ export const settings = {
   },
 } as const satisfies ConfigSchema
 
+/** What the client of RocketMQ needs besides the addresses of its proxies. */
+export interface RocketMqOptions {
+  readonly client: string
+  readonly timeoutMs: number
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Logger
+  readonly accessKey: string
+  readonly secret: Secret
+  readonly namespace: string
+}
+
+type LinkRocketMq = (proxies: string, options: RocketMqOptions) => Engine
+
+/** Defines the module with the `--mq.…` settings. `@settee/rocketmq` passes its client. */
+export function defineQueueSettings(linkRocketMq?: LinkRocketMq): Module {
+  return defineModule({
+    name: 'mq',
+    summary: 'Sends and consumes messages.',
+    settings,
+    create(ctx) {
+      engineHolderOf(ctx).linkRocketMq ??= linkRocketMq
+      return {}
+    },
+  })
+}
+
 /**
  * The `--mq.…` settings of an application. `createApp` of the package `settee` adds them
  * automatically.
  */
-export const queueSettings: Module = defineModule({
-  name: 'mq',
-  summary: 'Sends and consumes messages.',
-  settings,
-  create(ctx) {
-    engineHolderOf(ctx)
-    return {}
-  },
-})
+export const queueSettings: Module = defineQueueSettings()
 
 export interface Link {
   readonly engine: Engine
@@ -60,6 +79,7 @@ const engineKey = Symbol('engine')
 
 interface EngineHolder {
   engine?: Engine
+  linkRocketMq?: LinkRocketMq | undefined
   isStopped: boolean
 }
 
@@ -93,14 +113,21 @@ export function linkOf(ctx: AppContext): Link {
     const client = clientIdOf(identity.name)
     const engineOptions = { client, timeoutMs, clock, random, log: ctx.log.component('mq') }
     const system = rocketmq === '' ? 'settee' : 'rocketmq'
+    const holder = engineHolderOf(ctx)
+    const { linkRocketMq = refuseRocketMq } = holder
     const engine =
       system === 'rocketmq'
         ? linkRocketMq(rocketmq, { ...engineOptions, accessKey, secret, namespace })
         : new FrameEngine({ ...engineOptions, token, address: controlPlane.addressOf('mq') })
-    const holder = engineHolderOf(ctx)
     holder.engine = engine
     // Nothing else would close a connection that is first requested after the stop.
     if (holder.isStopped) void engine.close()
     return { value: { engine, client, system }, instance: {} }
   })
+}
+
+function refuseRocketMq(): never {
+  throw badOption(
+    '--mq.rocketmq needs the client of RocketMQ: use createApp of "settee", or add queueSettings of "settee/mq" before the consumers',
+  )
 }

@@ -10,8 +10,8 @@ const suites = {
     'src/client/{broadcast,frame-engine}.test.ts',
   ],
   'the admin API and targets': ['src/admin/*.test.ts', 'src/server/targets.system.test.ts'],
-  "RocketMQ's protocols": ['src/{rocketmq,remoting}/server/*.test.ts'],
-  'the scenarios': ['test/scenarios.smoke.test.ts'],
+  "RocketMQ's protocols": ['../rocketmq/src/{grpc,remoting}/server/*.test.ts'],
+  'the scenarios': ['../rocketmq/test/scenarios.smoke.test.ts'],
   'killed and paused nodes': ['test/replication-kill.test.ts'],
 }
 

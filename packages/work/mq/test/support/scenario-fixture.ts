@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { createApp, defineModule, type Module, type RunningApp } from '@settee/boot'
 import { messageOf, sleep, type Clock, type Logger } from '@settee/kit'
+import { queueSettings } from '@settee/rocketmq/internal/client'
 import { transactions } from '@settee/tx'
-import { consume, producer, queueSettings, topic } from '../../src/index.ts'
+import { consume, producer, topic } from '../../src/index.ts'
 import type {
   ConsumeOptions,
   Handler,

@@ -2,8 +2,8 @@
  * The interface for receivers of reply packets, and the receiver that turns them into rows for the
  * engine.
  */
-import { assembleMysqlRow } from '@settee/drivers/internal/mysql'
 import type { CellSource, Column, LinkReader, LinkRow, Summary } from '../../engine/ports.ts'
+import { assembleMysqlRow } from '../../routed/mysql/assemble-row.ts'
 import { splitBinaryRow } from './binary-rows.ts'
 import { decodeOk, headerBytes, Joiner } from './packets.ts'
 import { decodeColumn, splitRow, type WireColumn } from './rows.ts'

@@ -2,7 +2,7 @@
 import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
-export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
+export const mutants: readonly PlantedBug[] = defineBugs(['mq', 'rocketmq'], {
   'other-protocol-is-released': ['server/broker', "onUse(subscription, 'other')", 'onUse(subscription)', { breaks: 'only retired groups' }],
   'short-visit-is-missed': ['server/leftovers/idle-groups', 'this.#marks.delete(subscription)', '', { breaks: 'only retired groups' }],
   'idle-time-ends-with-restart': ['server/leftovers/idle-groups', 'this.#marks.set(one, { sinceMs, delivered: totals.delivered })', '', { breaks: 'retired groups stop no producer' }],

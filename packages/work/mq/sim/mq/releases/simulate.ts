@@ -7,7 +7,7 @@ import type { SeedResult } from '@settee/sim/seeded-world'
 import { segmentBytes, startBroker } from '../../../test/support/broker-fixture.ts'
 import type { BrokerFixture } from '../../../test/support/broker-fixture.ts'
 import { messageWith } from '../../../test/support/core/state.ts'
-import { join } from '../../../test/support/pulling-consumer.ts'
+import { join } from '../../../../rocketmq/test/support/pulling-consumer.ts'
 
 interface Group {
   readonly name: string

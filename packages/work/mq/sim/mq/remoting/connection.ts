@@ -1,8 +1,7 @@
 /** The connection of a simulated remoting client. It replaces the listener and its sockets. */
 import { isSetteeError } from '@settee/kit'
+import { ConsumerGroups, Member } from '../../../../rocketmq/test/support/internals.ts'
 import { mqError } from '../../../src/errors.ts'
-import { ConsumerGroups } from '../../../src/remoting/groups/consumer-groups.ts'
-import { Member } from '../../../src/remoting/groups/member.ts'
 import type { Broker } from '../../../src/server/broker.ts'
 import type { Machine } from '../machine.ts'
 import type { World } from '../world.ts'

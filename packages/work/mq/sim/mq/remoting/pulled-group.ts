@@ -2,11 +2,10 @@
  * A model of a group of remoting consumers. Duplicates are allowed, because the protocol has them
  * whenever a queue changes its owner before a commit.
  */
+import { queueOf, type PulledMessage } from '../../../../rocketmq/test/support/internals.ts'
 import { QueueLayout } from '../../../src/core/queue-layout.ts'
 import type { Subscription } from '../../../src/core/subscription.ts'
 import type { Envelope } from '../../../src/protocol/message.ts'
-import type { PulledMessage } from '../../../src/remoting/groups/pull-result.ts'
-import { queueOf } from '../../../src/remoting/queues.ts'
 import type { TopicModel } from '../topic-model.ts'
 import type { World } from '../world.ts'
 

@@ -2,10 +2,10 @@
  * A model of one process with the Java client's push consumer: it rebalances, locks, pulls, drops
  * what its tags do not match, sends failed messages back, and commits the lowest offset it holds.
  */
+import { PullFilter, retryTopicOf } from '../../../../rocketmq/test/support/internals.ts'
+import type { Member, PulledMessage } from '../../../../rocketmq/test/support/internals.ts'
+import type { PullResult } from '../../../../rocketmq/test/support/internals.ts'
 import { mqError } from '../../../src/errors.ts'
-import { PullFilter, type Member } from '../../../src/remoting/groups/member.ts'
-import type { PulledMessage, PullResult } from '../../../src/remoting/groups/pull-result.ts'
-import { retryTopicOf } from '../../../src/remoting/queues.ts'
 import type { Machine } from '../machine.ts'
 import type { World } from '../world.ts'
 import { Connection, type Listener } from './connection.ts'

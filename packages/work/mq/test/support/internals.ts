@@ -1,0 +1,13 @@
+/** What the tests and simulations outside this package use of its source. */
+export { createHandlers } from '../../src/admin/handlers.ts'
+export { detailOf, readAt } from '../../src/admin/messages.ts'
+export { queueHandlers } from '../../src/admin/queue-handlers.ts'
+export { QueueMonitor } from '../../src/admin/queue-monitor.ts'
+export { FrameEngine } from '../../src/client/frame-engine.ts'
+export { backlogBytesOf } from '../../src/core/backlog.ts'
+export { locateFields } from '../../src/core/message-record.ts'
+export { noPosition } from '../../src/core/position.ts'
+export { encodeRecord } from '../../src/core/records.ts'
+export { exchanges, protocol } from '../../src/protocol/frames.ts'
+export { blankEnvelope } from '../../src/protocol/message.ts'
+export { importMessages } from '../../src/server/importer.ts'
