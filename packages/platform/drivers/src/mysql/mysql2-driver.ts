@@ -215,5 +215,5 @@ export function sqlOf(command: Mysql2Command): string | undefined {
 export function callbackPoolOf(value: unknown): Mysql2Pool | undefined {
   const pool: unknown = (value as { pool?: unknown } | undefined)?.pool ?? value
   const isPool = typeof pool === 'object' && pool !== null && '_allConnections' in pool
-  return isPool ? (pool as Mysql2Pool) : undefined
+  return isPool ? (pool as unknown as Mysql2Pool) : undefined
 }
