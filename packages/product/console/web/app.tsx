@@ -13,7 +13,7 @@ import { LiveProvider, useLive } from './live/live.tsx'
 import { IncidentsPage } from './pages/incidents.tsx'
 import { NotFoundPage } from './pages/not-found.tsx'
 import { OverviewPage } from './pages/overview.tsx'
-import type { PageProps, LoadedSection } from './section-definition.ts'
+import type { PageProps, Section } from './section-definition.ts'
 import { createTheme } from './theme.ts'
 import { useAddress } from './use-address.ts'
 import { SectionsContext } from './use-sections.ts'
@@ -27,7 +27,7 @@ const builtInPages: Readonly<Record<string, ComponentType<PageProps>>> = {
   '/find': latePage(async () => (await import('./pages/find.tsx')).FindPage),
 }
 
-export function App({ sections }: { readonly sections: readonly LoadedSection[] }): ReactNode {
+export function App({ sections }: { readonly sections: readonly Section[] }): ReactNode {
   const [client] = useState(createQueryClient)
   return (
     <QueryClientProvider client={client}>
@@ -43,7 +43,7 @@ export function App({ sections }: { readonly sections: readonly LoadedSection[] 
 }
 
 /** Omits the sections of modules that the control plane does not run. */
-function RunningSections({ sections }: { readonly sections: readonly LoadedSection[] }): ReactNode {
+function RunningSections({ sections }: { readonly sections: readonly Section[] }): ReactNode {
   const { modules, isEmbedded = false } = useAnswer(system, 'overview').data ?? {}
   const names = modules?.join(' ')
   // It arrives with the names, which render the pages again.
@@ -63,7 +63,7 @@ function RunningSections({ sections }: { readonly sections: readonly LoadedSecti
   )
 }
 
-function Pages({ sections }: { readonly sections: readonly LoadedSection[] }): ReactNode {
+function Pages({ sections }: { readonly sections: readonly Section[] }): ReactNode {
   const address = useAddress()
   const { phase } = useLive().connection
   useLayoutEffect(() => {

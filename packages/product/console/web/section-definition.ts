@@ -2,7 +2,7 @@
 import type { ComponentType, ReactNode } from 'react'
 import type { Api } from './live/module-api.ts'
 import type { Format } from './messages/format.ts'
-import { sharedMessages, type Messages, type Translate } from './messages/translate.ts'
+import type { Messages, Translate } from './messages/translate.ts'
 
 /** The props of a page: the path and query fields of its address, as written by `linkTo`. */
 export interface PageProps {
@@ -16,10 +16,8 @@ export type NavigationGroup = (typeof navigationGroups)[number]
 /** The pages, overview card and messages of one service. */
 export interface Section {
   readonly api: Api
-  /** Required, unless `words` is set. The key `nav` is the section's name in the navigation. */
-  readonly messages?: Messages<'nav'>
-  /** @deprecated Use `messages`. */
-  readonly words?: Messages<'nav'>
+  /** The key `nav` is the section's name in the navigation. */
+  readonly messages: Messages<'nav'>
   readonly icon: ReactNode
   /** The heading under which the navigation lists it. Default `operations`. */
   readonly group?: NavigationGroup
@@ -55,9 +53,7 @@ export interface Delays {
   /** The API address whose response shows the delays, as returned by `addressOf`. */
   readonly address: string
   /** Returns one message for each delay in the response. */
-  describe?(response: never, localizer: Localizer<never>): readonly string[]
-  /** @deprecated Use `describe`. */
-  tell?(response: never, localizer: Localizer<never>): readonly string[]
+  describe(response: never, localizer: Localizer<never>): readonly string[]
 }
 
 /** The translator and formats of a section in the user's language, and the server's current time. */
@@ -66,26 +62,4 @@ export interface Localizer<Key extends string> {
   readonly format: Format
   /** In ms since the Unix epoch. */
   readonly now: number
-}
-
-/** A section whose deprecated members have been resolved. */
-export interface LoadedSection extends Omit<Section, 'messages' | 'words' | 'delays'> {
-  readonly messages: Messages<'nav'>
-  readonly delays?: Required<Pick<Delays, 'address' | 'describe'>>
-}
-
-/** Resolves the deprecated members. A section without messages is named after its module. */
-export function resolveSection({ messages, words, delays, ...rest }: Section): LoadedSection {
-  const nav = rest.api.module
-  const { en, zh } = sharedMessages
-  return {
-    ...rest,
-    messages: messages ?? words ?? { ...sharedMessages, en: { ...en, nav }, zh: { ...zh, nav } },
-    ...(delays && {
-      delays: {
-        address: delays.address,
-        describe: (...args) => delays.describe?.(...args) ?? delays.tell?.(...args) ?? [],
-      },
-    }),
-  }
 }

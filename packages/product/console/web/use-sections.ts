@@ -1,7 +1,7 @@
 /** The loaded sections, for the pages that combine data of all services. */
 import { createContext, useContext } from 'react'
 import { useLateMessages } from './late-page.ts'
-import type { LoadedSection } from './section-definition.ts'
+import type { Section } from './section-definition.ts'
 import { useLanguage } from './messages/language.tsx'
 import {
   capitalize,
@@ -10,9 +10,9 @@ import {
   type MessageValues,
 } from './messages/translate.ts'
 
-export const SectionsContext = createContext<readonly LoadedSection[]>([])
+export const SectionsContext = createContext<readonly Section[]>([])
 
-export function useSections(): readonly LoadedSection[] {
+export function useSections(): readonly Section[] {
   return useContext(SectionsContext)
 }
 

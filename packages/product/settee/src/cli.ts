@@ -46,10 +46,6 @@ async function dispatch(argv: readonly string[]): Promise<void> {
   }
   const { command, args } = match
   if (wantsHelp && !command.printsOwnHelp) return print(await describeCommand(command))
-  // Warn only on a terminal, so that the output that scripts receive does not change.
-  if (command.replacedBy !== undefined && process.stderr.isTTY) {
-    printError(`"${command.words}" is deprecated; use settee ${command.replacedBy}`)
-  }
   await command.main(args)
 }
 
@@ -63,19 +59,16 @@ async function explainUnknown(argv: readonly string[]): Promise<Error> {
   const commands = await loadAllCommands()
   const [noun = '', verb = ''] = wordsOf(argv)
   const nounCommands = verbsOf(commands, noun)
-  const suggest = (words: string): string =>
-    commands.find((command) => command.words === words)?.replacedBy ?? words
   if (nounCommands.length > 0) {
     const verbOf = ({ words }: { words: string }): string => words.slice(noun.length + 1)
-    const currentCommands = nounCommands.filter(({ replacedBy }) => replacedBy === undefined)
-    const verbList = currentCommands.map(verbOf).join(', ')
+    const verbList = nounCommands.map(verbOf).join(', ')
     if (verb === '') return usageError(`"${noun}" needs a command, one of: ${verbList}`)
     // Compare without the noun, which would make "config rollback" look like "config replace".
     const suggestion = nearestOf(verb, nounCommands.map(verbOf))
     const advice =
       suggestion === undefined
         ? `the commands of "${noun}" are: ${verbList}`
-        : `did you mean settee ${suggest(`${noun} ${suggestion}`)}?`
+        : `did you mean settee ${noun} ${suggestion}?`
     return usageError(`there is no command ${JSON.stringify(`${noun} ${verb}`)}; ${advice}`)
   }
   const unknownName = argv[0]!.slice(0, maxEchoLength)
@@ -84,7 +77,7 @@ async function explainUnknown(argv: readonly string[]): Promise<Error> {
   const advice =
     suggestion.length === 0
       ? 'settee help lists the commands'
-      : `did you mean settee ${suggestion.map(suggest).join(' or settee ')}?`
+      : `did you mean settee ${suggestion.join(' or settee ')}?`
   return usageError(`there is no command ${JSON.stringify(unknownName)}; ${advice}`)
 }
 

@@ -27,40 +27,6 @@ test('every noun has list and show, a place in the short help, and a summary in 
   assert.doesNotMatch(help, /.{81}/)
 })
 
-test('each renamed command keeps its former name, with the same arguments and options', () => {
-  const deprecated = commands.filter(({ replacedBy }) => replacedBy !== undefined)
-  const successors = Object.fromEntries(deprecated.map((one) => [one.words, one.replacedBy]))
-  assert.partialDeepStrictEqual(successors, {
-    needs: 'incidents',
-    'note-break': 'acknowledge-break',
-    'alerts quiet': 'alerts mute',
-    'alerts quiets': 'alerts mutes',
-    'alerts unquiet': 'alerts unmute',
-    'cluster nodes': 'cluster list',
-    'config applications': 'config list',
-    'config difference': 'config diff',
-    'guard resources': 'guard list',
-    'login users': 'login list',
-    'mq copies': 'mq replicas',
-    'mq dead': 'mq dead-letters',
-    'mq revive': 'mq redrive',
-    'mq topic': 'mq show',
-    'mq topics': 'mq list',
-    'observe trace': 'observe show',
-    'observe traces': 'observe list',
-    'registry service': 'registry show',
-    'registry services': 'registry list',
-    'tx transaction': 'tx show',
-    'tx transactions': 'tx list',
-  })
-  for (const { words, usage, options, replacedBy } of deprecated) {
-    const successor = byWords.get(replacedBy!)!
-    assert.equal(successor.replacedBy, undefined, words)
-    assert.equal(usage.replace(words, successor.words), successor.usage)
-    assert.deepEqual(Object.keys(options), Object.keys(successor.options), words)
-  }
-})
-
 test('the command line imports no service', () => {
   const paths = globSync(['{bin,cli,commands,help}.ts', '{cli,commands}/*.ts'], {
     cwd: import.meta.dirname,

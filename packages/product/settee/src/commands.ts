@@ -15,21 +15,18 @@ export interface CommandInfo {
   readonly details: string
   /** By flag name without the dashes. The default of `by` is the name of the current user. */
   readonly options: ConfigSchema
-  /** The words of the command that replaces this deprecated one. */
-  readonly replacedBy: string | undefined
 }
 
-/** Lists all commands, deprecated ones included: first the general ones, then those of each module. */
+/** Lists all commands: first the general ones, then those of each module. */
 export async function listCommands(): Promise<readonly CommandInfo[]> {
   const commands = await loadAllCommands()
   return Promise.all(
-    commands.map(async ({ words, usage, summary, replacedBy, loadDetails, loadOptions }) => ({
+    commands.map(async ({ words, usage, summary, loadDetails, loadOptions }) => ({
       words,
       usage,
       summary,
       details: await loadDetails(),
       options: await loadOptions(),
-      replacedBy,
     })),
   )
 }

@@ -26,7 +26,7 @@ const maxUngroupedOptions = 40
 
 /** `settee --help`: fits one screen. */
 export async function shortHelp(): Promise<string> {
-  const commands = (await loadAllCommands()).filter(({ replacedBy }) => replacedBy === undefined)
+  const commands = await loadAllCommands()
   const lines = groups.map((group) => {
     const members = commands.filter((one) => one.group === group && !one.words.includes(' '))
     const label = `${group}:`.padEnd(10)
@@ -84,14 +84,12 @@ ${describeConfig(createControlPlane().settings)}`,
 export async function helpFor(noun = ''): Promise<string> {
   const commands = verbsOf(await loadAllCommands(), noun)
   if (commands.length === 0) return shortHelp()
-  const deprecatedCommands = commands.filter(({ replacedBy }) => replacedBy !== undefined)
   const owner = (await loadModuleClis()).find(({ module }) => module?.name === noun)
   const summary = owner?.cli.summary ?? owner?.module?.summary ?? standaloneNouns.get(noun)
   return paragraphs(
     `Usage: settee ${noun} COMMAND [OPTIONS]`,
     summary !== undefined && wrapText(summary, helpWidth).join('\n'),
-    listCommands(commands.filter((command) => !deprecatedCommands.includes(command))),
-    section('Deprecated', listCommands(deprecatedCommands)),
+    listCommands(commands),
     '--help after a command lists its options.',
   )
 }
@@ -103,7 +101,6 @@ export async function describeCommand(command: RunnableCommand): Promise<string>
   // Options must come before `--`, so a usage line that contains `--` already shows where they go.
   const suffix = hasOptions && !command.usage.includes(' -- ') ? ' [OPTIONS]' : ''
   return paragraphs(
-    command.replacedBy !== undefined && describeDeprecation(command),
     wrapText(command.summary, helpWidth).join('\n'),
     `Usage: settee ${command.usage}${suffix}`,
     await command.loadDetails(),
@@ -111,17 +108,8 @@ export async function describeCommand(command: RunnableCommand): Promise<string>
   )
 }
 
-function describeDeprecation({ replacedBy }: RunnableCommand): string {
-  return `Deprecated: use settee ${replacedBy}.`
-}
-
 function listCommands(commands: readonly RunnableCommand[]): string {
-  return describeEntries(
-    commands.map((one) => [
-      one.usage,
-      one.replacedBy === undefined ? one.summary : describeDeprecation(one),
-    ]),
-  )
+  return describeEntries(commands.map((one) => [one.usage, one.summary]))
 }
 
 function describeOptions(options: ConfigSchema): string {

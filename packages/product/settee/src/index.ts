@@ -15,7 +15,6 @@ export {
   resourceOf,
   settingsOf,
   type FromContext,
-  type House,
   grpcClientInterceptor,
   grpcServerInterceptor,
   honoMiddleware,
@@ -29,7 +28,6 @@ export {
   type SettingsModule,
 } from '@settee/boot'
 export { serveHttp, type HttpCall, type HttpCaller } from '@settee/http'
-export { registry, rpc, tx } from './compat/namespaces.ts'
 export {
   currentCaller,
   currentContext,

@@ -116,22 +116,6 @@ test('the list of traces has a time range', async () => {
   assert.match(invalid!, /must be a duration such as 2h/)
 })
 
-test('a deprecated verb prints the same JSON as its successor, and no hint outside a terminal', async () => {
-  const pairs = [
-    ['mq topics', 'mq list'],
-    ['mq dead orders shop', 'mq dead-letters orders shop'],
-    ['mq copies', 'mq replicas'],
-    ['registry services', 'registry list'],
-    ['cluster nodes', 'cluster list'],
-    ['config difference shop', 'config diff shop'],
-    ['alerts quiets', 'alerts mutes'],
-  ]
-  const outputs = await runAll(pairs.flat().map((line) => `${line} --json`))
-  for (const index of pairs.keys()) {
-    assert.deepEqual(JSON.parse(outputs[2 * index]!), JSON.parse(outputs[2 * index + 1]!))
-  }
-})
-
 test('a change that is repeated for several arguments prints every response', async () => {
   const [output] = await runAll(['mq send audit one audit two --by=ada'])
   assert.match(output!, /^Sent .* at @0\..*\nSent .* at @1\..*\n$/)

@@ -53,7 +53,7 @@ describe('help is printed on stdout, with exit code 0', () => {
     [[], /^(?=[^]*Usage: settee COMMAND)(.*\n){20,30}$/],
     [
       ['help'],
-      /Usage: settee COMMAND[^]*init FOLDER[^]*\n {2}needs +Deprecated[^]*--tx\.port PORT/,
+      /Usage: settee COMMAND[^]*init FOLDER[^]*\n {2}incidents +\w[^]*--tx\.port PORT/,
     ],
     [['--help'], /^(?=[^]*\n {2}Transactions +tx, )(.*\n){20,30}$/],
     [['-h'], /Usage: settee COMMAND/],
@@ -62,7 +62,6 @@ describe('help is printed on stdout, with exit code 0', () => {
     [['init', '-h'], /Usage: settee init FOLDER[^]*\n +nestjs +NestJS, TypeORM[^]*--template/],
     [['find', '--help'], /Usage: settee find KEY [^]*--key STRING +An xid, /],
     [['tx', 'list', '-h'], /--state STRING [^]*One of\s+active,[^]*--limit INTEGER [^]*--json /],
-    [['tx', 'transactions', '-h'], /^Deprecated: use settee tx list\.[^]*--state STRING /],
     [['tx', '--help'], /^Usage: settee tx COMMAND [^]*\n {2}tx list +\w[^]*\n {2}tx check URL /],
     [
       ['help', 'tx', 'repair-branch'],
@@ -154,7 +153,7 @@ test('settee find prints a timeline in 100 columns, or what can be found', async
     at: 0,
     module: 'tx',
     kind: 'rollbackRequested',
-    sentence: 'rollback requested by order',
+    message: 'rollback requested by order',
     subject: 'purchase order-42',
     why: 'the account of ada has 5 cents and cannot pay the 260 cents that the order costs',
     values: { actor: 'order' },
@@ -163,7 +162,7 @@ test('settee find prints a timeline in 100 columns, or what can be found', async
     lastAt: 1000,
     needsOperator: false,
   }
-  const stopped = { ...entry, sentence: 'stopped until a person decides', needsOperator: true }
+  const stopped = { ...entry, message: 'stopped until a person decides', needsOperator: true }
   const url = await serveAnswers(t, ({ url: asked }, response) => {
     response.end(JSON.stringify(asked!.endsWith('?key=order-42') ? [entry, stopped] : []))
   })
@@ -257,7 +256,7 @@ test('output fits into 100 columns, and values that a user copies are not trunca
   const xid = '127.0.0.1:28091:857696167964672'
   const text =
     'the rollback of purchase order-42 has stopped; its rows stay locked until you decide'
-  const shared = { at: 0, module: 'tx', sentence: text }
+  const shared = { at: 0, module: 'tx', message: text }
   const answers: Readonly<Record<string, object>> = {
     '/api/v1/system/needs?': [
       { ...shared, id: `tx:${xid}`, since: 0, page: `/transactions/${encodeURIComponent(xid)}` },
@@ -268,7 +267,7 @@ test('output fits into 100 columns, and values that a user copies are not trunca
         ...shared,
         module: 'alerts',
         method: 'remove',
-        sentence: 'Removes a rule.',
+        message: 'Removes a rule.',
         by: 'bob',
         why: '',
         before: '',

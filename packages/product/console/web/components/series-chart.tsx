@@ -39,8 +39,6 @@ interface SeriesChartProps<Point> {
   readonly marks: readonly ChartMark[]
   /** Formats a value of a curve. Default: the plain number. */
   readonly formatValue?: (value: number) => string
-  /** @deprecated Use `formatValue`. */
-  readonly tell?: (value: number) => string
   /** The point whose values are shown while no point is hovered. */
   readonly latest: Point | undefined
   /** Returns the link for a click on a point; empty for no link. */
@@ -54,7 +52,7 @@ export function SeriesChart<Point extends TimedPoint>(props: SeriesChartProps<Po
   const { t, format } = useMessages()
   const now = useServerNow()
   const { title, curves, points, pointed: hoveredPoint, from, to } = props
-  const formatValue = props.formatValue ?? props.tell ?? String
+  const formatValue = props.formatValue ?? String
   const maxValue = Math.max(
     0,
     ...points.flatMap((point) => curves.map((one) => one.valueOf(point) ?? 0)),

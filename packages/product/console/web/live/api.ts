@@ -9,7 +9,6 @@ import type { AnyMethod, Methods, RequestOf, ResponseOf } from '@settee/kit/inte
 import { fillAddress, type Fields } from '../address.ts'
 import { consoleCatalog } from '../messages/message-catalog.ts'
 import type { Api } from './module-api.ts'
-import { findFormerAddress, upgradeResponse } from './older-server.ts'
 
 /** The read-only response type of a method. */
 export type AnswerOf<ApiMethod extends AnyMethod> = Shown<ResponseOf<ApiMethod>>
@@ -55,25 +54,9 @@ function fillRoute(pattern: string, fields: Fields = {}): string {
   return carried === '' ? address : `${address}${address.includes('?') ? '&' : '?'}${carried}`
 }
 
-/**
- * The addresses that must be polled, because an older control plane serves them only under their
- * former name and sends no events for them.
- */
-export const polledAddresses = new Set<string>()
-
-/** Sends a GET request, and returns the response in the form of the current release. */
+/** Sends a GET request. */
 export async function ask(address: string, signal: AbortSignal): Promise<unknown> {
-  polledAddresses.delete(address)
-  try {
-    return upgradeResponse(address, await (await fetchApi(address, { signal })).json())
-  } catch (error) {
-    const isMissing = error instanceof ApiError && error.status === 404
-    const formerAddress = isMissing ? findFormerAddress(address) : undefined
-    if (formerAddress === undefined) throw error
-    const formerResponse = await ask(formerAddress, signal)
-    polledAddresses.add(address)
-    return formerResponse
-  }
+  return (await fetchApi(address, { signal })).json()
 }
 
 /**

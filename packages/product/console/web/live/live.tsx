@@ -10,10 +10,9 @@ import {
 } from '@tanstack/react-query'
 import { createContext, useContext, useEffect, useMemo, useRef, useState } from 'react'
 import { useSyncExternalStore, type ReactNode } from 'react'
-import { ApiError, isForbidden, openEvents, polledAddresses } from './api.ts'
+import { ApiError, isForbidden, openEvents } from './api.ts'
 import { createConnection, type Connection } from './connection.ts'
 import { followEvents } from './follow-events.ts'
-import { upgradeResponse } from './older-server.ts'
 import type { ServerEvent } from './sse-parser.ts'
 
 export interface Live {
@@ -126,8 +125,5 @@ function storeFailure(client: QueryClient, text: string): void {
 
 function storeEvent(client: QueryClient, { topic, text }: ServerEvent): void {
   if (topic === 'failure') return storeFailure(client, text)
-  client.setQueryData([topic], upgradeResponse(topic, JSON.parse(text)))
-  // The overview arrives every second, so it serves as the timer for polling.
-  if (topic !== '/system/overview') return
-  for (const address of polledAddresses) void client.invalidateQueries({ queryKey: [address] })
+  client.setQueryData([topic], JSON.parse(text))
 }

@@ -34,13 +34,3 @@ test('each code of a catalog has a Chinese text with the same values as the Engl
     }
   }
 })
-
-test('no section identifies a server message by its English text', () => {
-  for (const [path, { zh }] of dictionaries) {
-    assert.deepEqual(
-      Object.keys(zh).filter((key) => key.startsWith('said.')),
-      [],
-      path,
-    )
-  }
-})

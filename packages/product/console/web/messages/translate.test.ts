@@ -1,16 +1,21 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { defineMessageCatalog } from '@settee/kit/internal/messages'
 import { pickLanguage } from './pick-language.ts'
 import { sharedMessages, createTranslate, defineMessages, formatMessage } from './translate.ts'
+import { translateCatalog } from './translated-catalog.ts'
 
 const messages = defineMessages(
   { nav: 'Queues', count: '{count} queue | {count} queues' },
   { nav: '队列', count: '{count} 个队列' },
-  {
-    'incident.stuck': '{name} 停住了',
-    'said.{name} is stuck (again): {why}': '{name} 又停住了：{why}',
-    'said.no paper': '没有纸',
-  },
+  { 'incident.stuck': '{name} 停住了' },
+  translateCatalog(
+    defineMessageCatalog({
+      'mail.stuck': { text: '{name} is stuck (again): {why}' },
+      'mail.noPaper': { text: 'no paper' },
+    }),
+    { 'mail.stuck': '{name} 又停住了：{why}', 'mail.noPaper': '没有纸' },
+  ),
 )
 
 const placeholders = (text: string): string[] =>
@@ -50,24 +55,15 @@ test('a server message without a translation stays English', () => {
   assert.equal(translate('zh', '__proto__'), 'mail is stuck')
 })
 
-test('a deprecated `said.` key identifies a message and nested messages; unknown texts are quoted', () => {
+test('a catalog identifies a message and nested messages; unknown texts are quoted', () => {
   const t = createTranslate(messages, 'zh')
   assert.equal(t.text('mail is stuck (again): no paper'), 'mail 又停住了：没有纸')
   assert.equal(t.text('mail is stuck (again): {name}'), 'mail 又停住了：{name}')
   assert.equal(t.text('mail is stuck again: no paper'), '“mail is stuck again: no paper”')
   assert.equal(t.text('no ink', 'mail'), 'mail 报告：“no ink”')
   const english = createTranslate(messages, 'en')
-  assert.equal(english.said('no paper'), 'no paper')
-  assert.equal(english.said('no ink', 'mail'), 'no ink')
-})
-
-test('the deprecated keys of shared messages have the texts of their replacements', () => {
-  for (const language of ['en', 'zh'] as const) {
-    const t = createTranslate(messages, language)
-    assert.equal(t('needs.settle'), t('incidents.resolve'))
-    assert.equal(t('overview.needs', { count: 2 }), t('overview.incidents', { count: 2 }))
-    assert.equal(t('find.byHand', { name: 'ada' }), t('find.manual', { name: 'ada' }))
-  }
+  assert.equal(english.text('no paper'), 'no paper')
+  assert.equal(english.text('no ink', 'mail'), 'no ink')
 })
 
 test('a name in quotes is not translated, even if it equals a message', () => {

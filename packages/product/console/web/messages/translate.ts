@@ -2,8 +2,6 @@
  * Translation: a key and values become a text in the user's language. Each section defines its own
  * messages, and the compiler checks that both languages have every key.
  */
-import { matchTemplate } from '@settee/kit/internal/messages'
-import { deprecatedTextsOf, type DeprecatedKey } from './deprecated-keys.ts'
 import { en } from './en.ts'
 import type { Language } from './pick-language.ts'
 import { serverMessagesInChinese, sharedCatalogs } from './server-messages.ts'
@@ -12,7 +10,7 @@ import { zh } from './zh.ts'
 
 export type { Language } from './pick-language.ts'
 /** The keys of the messages that all pages share. */
-export type SharedKey = keyof typeof en | DeprecatedKey
+export type SharedKey = keyof typeof en
 export type MessageValues = Readonly<Record<string, string | number>>
 
 /** The messages of a section and the shared messages, in both languages. */
@@ -29,13 +27,11 @@ export interface Translate<Key extends string = SharedKey> {
    * driver, is quoted as it is, and attributed to `by` if that is given.
    */
   text(text: string, by?: string): string
-  /** @deprecated Use `text`. */
-  said(text: string, by?: string): string
 }
 
 export const sharedMessages: Messages = {
-  en: { ...en, ...deprecatedTextsOf(en) },
-  zh: { ...zh, ...deprecatedTextsOf(zh), ...serverMessagesInChinese },
+  en,
+  zh: { ...zh, ...serverMessagesInChinese },
   catalogs: sharedCatalogs,
 }
 
@@ -47,28 +43,22 @@ export const sharedMessages: Messages = {
  *   `timeline.KIND` and `change.METHOD`, each with its values, and `choice.VALUE`.
  *
  * @param catalogs translate messages that arrive as plain text, such as a reason from the journal.
- *   The value `{error}` is translated in the same way, or quoted. Keys `said.TEMPLATE` are the
- *   deprecated form of this.
+ *   The value `{error}` is translated in the same way, or quoted.
  */
 export function defineMessages<const Texts extends Readonly<Record<string, string>>>(
   englishTexts: Texts,
   chineseTexts: Readonly<Record<keyof Texts, string>>,
   serverKeysInChinese: Readonly<
     Record<
-      `${'incident' | 'timeline' | 'need' | 'story' | 'change' | 'choice' | 'said'}.${string}`,
+      `${'incident' | 'timeline' | 'change' | 'choice'}.${string}`,
       string
     >
   > = {},
   ...catalogs: readonly TranslatedCatalog[]
 ): Messages<SharedKey | (keyof Texts & string)> {
-  // `need.` and `story.` are the deprecated prefixes.
-  const serverEntries = Object.entries(serverKeysInChinese).map(([key, text]) => [
-    key.replace(/^need\./, 'incident.').replace(/^story\./, 'timeline.'),
-    text,
-  ])
   const mergedMessages = extendMessages(sharedMessages, englishTexts, {
     ...chineseTexts,
-    ...Object.fromEntries(serverEntries),
+    ...serverKeysInChinese,
   })
   return { ...mergedMessages, catalogs: [...catalogs, ...(mergedMessages.catalogs ?? [])] }
 }
@@ -111,11 +101,6 @@ export function createTranslate<Key extends string>(
       const { code, values } = match
       return [language === 'zh' ? inChinese[code]! : catalog.definitions[code]!.text, values]
     }
-    // Deprecated: a key `said.TEMPLATE` identifies a message by its English text.
-    for (const [key, template] of Object.entries(dictionary)) {
-      const values = key.startsWith('said.') ? matchTemplate(key.slice(5), text) : undefined
-      if (values !== undefined) return [template, values]
-    }
     return undefined
   }
   function recognize(text: string): string | undefined {
@@ -136,7 +121,7 @@ export function createTranslate<Key extends string>(
     const quotedText = orElse(text, by === '' ? 'foreign.text' : 'foreign.report', { text, by })
     return recognize(text) ?? quotedText
   }
-  return Object.assign(translate, { orElse, text: translateText, said: translateText })
+  return Object.assign(translate, { orElse, text: translateText })
 }
 
 let areFlagsPrefixed = false

@@ -3,10 +3,8 @@ import { tlsSettings } from '@settee/boot/internal'
 import type { ApiClient, Fields } from '@settee/boot/internal/cli'
 import { splitPathFields } from '@settee/boot/internal/path-fields'
 import { readToken } from '@settee/boot/internal/token-files'
-import { isSetteeError, Secret, type AnyMethod } from '@settee/kit/internal'
+import { Secret, type AnyMethod } from '@settee/kit/internal'
 import { createControlPlane } from '@settee/server/internal'
-import { fillSuccessorFields, omitDeprecatedFields } from './deprecated-fields.ts'
-import { checkLaterFields } from './later-fields.ts'
 import { isChange } from './requests.ts'
 import { sendRequest, type Target } from './send-request.ts'
 
@@ -14,25 +12,10 @@ import { sendRequest, type Target } from './send-request.ts'
 export function createClient(options: Fields): ApiClient {
   const target = targetOf(options)
   const { by, why } = options
-  const send = (moduleName: string, { http }: AnyMethod, request: Fields): Promise<unknown> =>
-    sendToRoute(target, moduleName, http!, { ...request, ...(isChange(http!) && { by, why }) })
-
   async function call(method: AnyMethod, request: Fields = {}): Promise<unknown> {
-    const { moduleName, predecessor } = locateMethod(method)
-    await checkLaterFields(moduleName, request, () =>
-      sendToRoute(target, 'system', 'GET /overview', {}),
-    )
-    try {
-      const response = await send(moduleName, method, request)
-      // The response of a deprecated method is returned unchanged.
-      return method.replacedBy === undefined ? fillSuccessorFields(response, method) : response
-    } catch (error) {
-      const isNotFound = isSetteeError(error) && error.details?.['status'] === 404
-      if (!isNotFound || predecessor === undefined) throw error
-      // The control plane is of an earlier release, and has only the deprecated route.
-      const response = await send(moduleName, predecessor, request)
-      return omitDeprecatedFields(fillSuccessorFields(response, predecessor), predecessor)
-    }
+    const http = method.http!
+    const fields = { ...request, ...(isChange(http) && { by, why }) }
+    return sendToRoute(target, findModuleName(method), http, fields)
   }
   return {
     call: call as ApiClient['call'],
@@ -52,17 +35,9 @@ function targetOf(options: Fields): Target {
   }
 }
 
-/** Finds the module that serves a method, and the deprecated method that it has replaced. */
-function locateMethod(method: AnyMethod): {
-  moduleName: string
-  predecessor: AnyMethod | undefined
-} {
+function findModuleName(method: AnyMethod): string {
   for (const { name, api } of createControlPlane().modules) {
-    const methods = api?.methods ?? {}
-    if (!Object.values(methods).includes(method)) continue
-    const isPredecessor = ({ replacedBy }: AnyMethod): boolean =>
-      replacedBy !== undefined && methods[replacedBy] === method
-    return { moduleName: name, predecessor: Object.values(methods).find(isPredecessor) }
+    if (Object.values(api?.methods ?? {}).includes(method)) return name
   }
   throw new Error(`no module of the control plane serves ${method.http}`)
 }

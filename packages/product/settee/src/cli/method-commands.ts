@@ -13,9 +13,8 @@ import {
   printJson,
 } from '@settee/boot/internal/cli'
 import { printError, renderAnswer, usageError } from '@settee/boot/internal/cli'
-import type { CommandContext, Fields, MethodCommand, ModuleCli } from '@settee/boot/internal/cli'
+import type { CommandContext, MethodCommand, ModuleCli } from '@settee/boot/internal/cli'
 import { isSetteeError, type AnyMethod } from '@settee/kit/internal'
-import { fillSuccessorFields, omitDeprecatedFields } from './deprecated-fields.ts'
 import { describeRequest, isChange, toKebabCase } from './requests.ts'
 import { toRunnable, type RunnableCommand } from './runnable-command.ts'
 
@@ -31,24 +30,14 @@ export function commandsOfMethods(
   prefix: string,
 ): readonly RunnableCommand[] {
   if (module.isClientApi) return []
-  const wordsOfMethod = (name: string): string =>
-    prefix + ((customizations[name] || undefined)?.name ?? toKebabCase(name))
   return Object.entries(module.api?.methods ?? {}).flatMap(([name, method]) => {
-    const { http, replacedBy } = method
-    const ownCustomization = customizations[name]
-    if (http === undefined || ownCustomization === false) return []
-    // A deprecated method is run and rendered like its successor.
-    const customization = ownCustomization ?? (customizations[replacedBy ?? name] || {})
-    const create = (words: string, successor: string | undefined): RunnableCommand => ({
+    const customization = customizations[name] ?? {}
+    if (method.http === undefined || customization === false) return []
+    const words = prefix + (customization.name ?? toKebabCase(name))
+    return {
       ...createCommand(words, method, customization),
-      replacedBy: successor,
       api: { module: module.name, name, method },
-    })
-    const words = wordsOfMethod(name)
-    return [
-      create(words, replacedBy && wordsOfMethod(replacedBy)),
-      ...(ownCustomization?.deprecatedNames ?? []).map((verb) => create(prefix + verb, words)),
-    ]
+    }
   })
 }
 
@@ -103,7 +92,7 @@ async function sendAndPrint(
       if (refusals.length > 0) printError(describeRefusals(refusals, requests.length))
       throw error
     }
-    if (!isJson) print(render(method, customization, response, request))
+    if (!isJson) print(customization.render?.(response, request as never) ?? renderAnswer(response))
     // Scripts parse stdout as one JSON document, and it stays empty if the command fails.
     else if (index === requests.length - 1 && refusals.length === 0) printJson(response)
     else printError(`response ${index + 1} of ${requests.length}: ${JSON.stringify(response)}`)
@@ -115,16 +104,4 @@ async function sendAndPrint(
 
 function describeRefusals(messages: readonly string[], requestCount: number): string {
   return `${messages.length} of ${requestCount} were refused: ${[...new Set(messages)].join('; ')}`
-}
-
-function render(
-  method: AnyMethod,
-  customization: MethodCommand,
-  response: unknown,
-  request: Fields,
-): string {
-  const completedResponse = fillSuccessorFields(response, method)
-  if (customization.render === undefined)
-    return renderAnswer(omitDeprecatedFields(completedResponse, method))
-  return customization.render(completedResponse, request as never)
 }

@@ -12,9 +12,8 @@ export interface ParsedOptions {
 export function parseOptions(schema: ConfigSchema, argv: readonly string[]): ParsedOptions {
   // List the settings of the control plane, so that the variables of a server on the same machine
   // are not reported as misspelt options of this command.
-  const { settings, modules } = createControlPlane()
-  const deprecatedKeys = modules.flatMap(({ compat }) => Object.keys(compat?.settings ?? {}))
-  const otherKeys = [...Object.keys(settings), ...deprecatedKeys, ...standaloneServerKeys]
+  const { settings } = createControlPlane()
+  const otherKeys = [...Object.keys(settings), ...standaloneServerKeys]
   // These two variables describe this machine, and must not fill the fields `zone` and `labels` of
   // a request.
   const { SETTEE_ZONE: _zone, SETTEE_LABELS: _labels, ...env } = process.env

@@ -13,8 +13,6 @@ export interface RunnableCommand {
   readonly summary: string
   /** Undefined for the commands of a noun. */
   readonly group: Command['group']
-  /** The words of the command that replaces this deprecated one. */
-  readonly replacedBy?: string | undefined
   /** False if the command parses its own arguments. */
   readonly isParsed: boolean
   /** Whether `--help` is passed on to `main`. */

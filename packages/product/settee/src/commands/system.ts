@@ -63,7 +63,6 @@ export function createSystemCli(
       exportChanges: { render: (chainExport) => JSON.stringify(chainExport, undefined, 2) },
       noteBreak: {
         name: 'acknowledge-break',
-        deprecatedNames: ['note-break'],
         render: renderChain,
       },
     },
@@ -191,7 +190,7 @@ function describeChange(change: Change, commands: readonly RunnableCommand[]): s
   const command = commands.find(
     ({ api }) => api !== undefined && api.module === change.module && api.name === change.method,
   )
-  return command === undefined ? change.message : `tried ${command.replacedBy ?? command.words}`
+  return command === undefined ? change.message : `tried ${command.words}`
 }
 
 function inParentheses(why: string): string {

@@ -77,9 +77,7 @@ function prefixOf(name: string, names: readonly string[], stream: Writable): str
 
 function renderLine(line: string, stream: Writable): readonly string[] {
   if (!isLogRecord(line)) return [printable(line)]
-  // The line that announces a start has its listeners twice, once under a deprecated name.
-  const json = line.replace(/("listeners":(\{[^{}]*\})),"doors":\2/, '$1')
-  return formatForTerminal(json, stream).trimEnd().split('\n')
+  return formatForTerminal(line, stream).trimEnd().split('\n')
 }
 
 /** Whether Settee's logger wrote the line. Other JSON is printed as it is. */
