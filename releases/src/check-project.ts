@@ -13,11 +13,7 @@ export async function checkProject(release: string): Promise<void> {
   writeFileSync(join(project.path, 'package.json'), '{ "type": "module" }')
   const { stdout } = await promisify(execFile)(process.execPath, ['src/main.ts', '--once'], {
     cwd: project.path,
-    env: environmentWith({
-      XDG_STATE_HOME: project.path,
-      // The first release had no such port, so its project does not ask for a free one.
-      ...(release === '0157875' && { SETTEE_OBSERVE_PORT: '0' }),
-    }),
+    env: environmentWith({ XDG_STATE_HOME: project.path }),
     timeout: 120_000,
   })
   assert.match(stdout, /Both databases agree/)

@@ -47,7 +47,7 @@ export async function checkOut(
       '--ignore-scripts',
     ]
     await run('npm', [...install, '--prefer-offline'], { cwd: folder.path, env })
-    // Up to 0.3.0 the entry files were committed. Since then, a script of the installation writes them.
+    // Up to 0.3.0 the entry files are in git. In later releases, a script writes them.
     const generator = join(folder.path, 'scripts', 'pack', 'entry-files.ts')
     if (existsSync(generator)) await run(process.execPath, [generator])
     for (const path of ['releases/package.json', 'releases/src']) {

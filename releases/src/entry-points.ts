@@ -15,23 +15,8 @@ export function isInternal(entry: string): boolean {
   return /\/internal(\/|$)/.test(entry)
 }
 
-/**
- * Selects the entry points of a snapshot. A deprecated one keeps what an earlier snapshot promises,
- * and the members that its types have gained since are not promised.
- */
-export function selectSupported(root: string): (entry: string) => boolean {
-  // `settee/NAME` re-exports `@settee/NAME`.
-  const nameOf = (entry: string): string => entry.replace(/^@/, '')
-  const deprecated = new Set(
-    findEntryPoints(root)
-      .filter(({ file }) => file.split(sep).includes('deprecated-entries'))
-      .map(({ entry }) => nameOf(entry)),
-  )
-  return (entry) => !isInternal(entry) && !deprecated.has(nameOf(entry))
-}
-
 export interface EntryPoint {
-  /** The import specifier, such as `@settee/raft/kv`. */
+  /** The import specifier, such as `@settee/raft/core`. */
   readonly entry: string
   readonly file: string
   readonly packageName: string

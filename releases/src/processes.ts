@@ -35,7 +35,7 @@ export interface ControlPlane extends AsyncDisposable {
 }
 
 interface ReadyMessage {
-  readonly doors: readonly { readonly name: string; readonly address: string }[]
+  readonly listeners: readonly { readonly name: string; readonly address: string }[]
 }
 
 export function binOf(root = rootDirectory): string {
@@ -81,7 +81,7 @@ export async function startControlPlane(
   ]
   if (ready === undefined) throw new Error(`settee ended with code ${child.exitCode}: ${output}`)
   const addressOf = (listener: string): string =>
-    ready.doors.find(({ name }) => name === listener)!.address
+    ready.listeners.find(({ name }) => name === listener)!.address
   const stop = async (signal: NodeJS.Signals): Promise<number | null> => {
     child.kill(signal)
     await closed

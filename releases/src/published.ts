@@ -1,7 +1,7 @@
 /** Reads from the changelog and releases/README.md which releases are published, and their commits. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { rootDirectory } from './releases.ts'
+import { currentVersion, rootDirectory } from './releases.ts'
 
 export interface Changelog {
   /** The names of the published releases, the newest first. */
@@ -35,4 +35,10 @@ export function readReleaseCommits(): Map<string, string | undefined> {
   const readme = readFileSync(join(rootDirectory, 'releases', 'README.md'), 'utf8')
   const rows = readme.matchAll(/\]\(fixtures\/([^)]+)\) *\| *(?:`([0-9a-f]+)`)?/g)
   return new Map(Array.from(rows, ([, release, commit]) => [release!, commit]))
+}
+
+/** The release that can run beside the working tree, and whose programs must keep working. */
+export function readLastRelease(): { readonly name: string; readonly commit: string } {
+  const [name, commit] = [...readReleaseCommits()].find(([one]) => one !== currentVersion())!
+  return { name, commit: commit! }
 }

@@ -36,16 +36,15 @@ export type SnapshotFile = (typeof snapshotFiles)[keyof typeof snapshotFiles]
 const { names, declarations, project, standalone, cluster, raft, kv, state, gateway } =
   snapshotFiles
 
-/** The files that describe the public API. All others hold stored data. */
+/** The files that describe the public API, which only the last release keeps. All others hold data. */
 export const apiFiles: readonly SnapshotFile[] = [names, declarations, project]
 
 /** The releases whose snapshots have fewer files than today's. */
 const earlyFiles: Readonly<Record<string, readonly SnapshotFile[]>> = {
-  '0157875': [names, project],
-  '6ed8e4b': [names, project, standalone, cluster],
-  '0.2.0': [...apiFiles, standalone, cluster, raft, kv, state, gateway],
+  '0157875': [],
+  '6ed8e4b': [standalone, cluster],
+  '0.2.0': [standalone, cluster, raft, kv, state, gateway],
   '0.3.0': [
-    ...apiFiles,
     standalone,
     cluster,
     raft,

@@ -5,7 +5,6 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startMysql } from '@settee/databases/mysql'
 import { startPostgres } from '@settee/databases/postgres'
-import { selectSupported } from './entry-points.ts'
 import { refuseLocalPaths } from './local-paths.ts'
 import { encodeNames } from './names/names.ts'
 import { readNames } from './names/read-names.ts'
@@ -18,10 +17,10 @@ type Writer = (root: string, target: string) => void | Promise<void>
 
 export const snapshotWriters: Readonly<Record<SnapshotFile, Writer>> = {
   [snapshotFiles.names]: async (root, target) =>
-    writeFileSync(target, encodeNames(await readNames(root, selectSupported(root)))),
+    writeFileSync(target, encodeNames(await readNames(root))),
   [snapshotFiles.declarations]: async (root, target) => {
     using folder = createTemporaryFolder()
-    await emitDeclarations(root, folder.path, selectSupported(root))
+    await emitDeclarations(root, folder.path)
     refuseLocalPaths(folder.path, root)
     packFixture(target, folder.path)
   },

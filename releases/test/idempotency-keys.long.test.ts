@@ -1,11 +1,11 @@
-/** Work with Chinese names keeps its idempotency keys while workers of 0.3.0 and of today take turns. */
+/** Work with Chinese names that 0.3.0 has stored keeps its idempotency keys. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { startNode } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 import { checkOut } from '../src/checkout.ts'
-import { anyPorts, runSettee, startControlPlane } from '../src/processes.ts'
+import { anyPorts, startControlPlane } from '../src/processes.ts'
 import { readReleaseCommits } from '../src/published.ts'
 import { createTemporaryFolder, rootDirectory } from '../src/releases.ts'
 
@@ -20,12 +20,12 @@ const oldLines = [
 ]
 
 test('stored work keeps its keys, and new work has one key that is valid in a header', async (t) => {
-  /** Runs a worker until it has printed `count` different lines, and `isDone` holds. */
-  async function takeTurn(root: string, args: string[], count: number, isDone = async () => true) {
+  /** Runs a worker until it has printed `count` different lines. */
+  async function takeTurn(root: string, args: string[], count: number) {
     const worker = startNode(t, [join(root, 'releases/src/workflows/keys-process.ts'), ...args])
     const listLines = () => [...new Set(worker.stdout.split('\n').slice(0, -1))].toSorted()
     const onPoll = () => assert.equal(worker.child.exitCode, null, worker.stderr)
-    await until(() => listLines().length >= count && isDone(), { intervalMs: 500, onPoll })
+    await until(() => listLines().length >= count, { intervalMs: 500, onPoll })
     worker.child.kill('SIGTERM')
     await worker.ended
     return listLines()
@@ -43,19 +43,5 @@ test('stored work keeps its keys, and new work has one key that is valid in a he
     oldLines,
   )
   for (const line of lines.filter((one) => one.includes(' new '))) assert.match(line, /^[ -~]+$/)
-
-  const hasRefused = async (kind: string) =>
-    (await runSettee([kind, 'show', 'pay', 'new', '--json', `--url=${plane.url}`])).includes(
-      'newer release',
-    )
-  assert.deepEqual(
-    await takeTurn(
-      old.path,
-      [plane.url],
-      6,
-      async () => (await hasRefused('saga')) && hasRefused('workflow'),
-    ),
-    lines.filter((line) => !/^(saga|workflow) new /.test(line)),
-  )
   assert.deepEqual(await takeTurn(rootDirectory, [plane.url], 8), lines)
 })

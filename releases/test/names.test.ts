@@ -1,20 +1,16 @@
-/** Every public name of every release still exists. */
-import assert from 'node:assert/strict'
-import { globSync, readFileSync } from 'node:fs'
+/** Every public name of the last release still exists, unless its removal is on record. */
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { assertAcceptedBreaks } from '../src/accepted-breaks.ts'
 import { decodeNames, findMissingNames } from '../src/names/names.ts'
 import { readNames } from '../src/names/read-names.ts'
-import { folderOf, rootDirectory } from '../src/releases.ts'
+import { readLastRelease } from '../src/published.ts'
+import { folderOf, rootDirectory, snapshotFiles } from '../src/releases.ts'
 
-const released = globSync('*/names*.json', { cwd: folderOf('') })
-  .toSorted()
-  .map((path) => ({ path, names: decodeNames(readFileSync(join(folderOf(''), path), 'utf8')) }))
-const releasedEntries = new Set(released.flatMap(({ names }) => names['entries'] ?? []))
-const current = await readNames(rootDirectory, (entry) => releasedEntries.has(entry))
+const { name } = readLastRelease()
 
-for (const { path, names } of released) {
-  test(`every public name in ${path} still exists`, () => {
-    assert.deepEqual(findMissingNames(names, current), [])
-  })
-}
+test(`only the accepted names of ${name} are gone`, async () => {
+  const released = decodeNames(readFileSync(join(folderOf(name), snapshotFiles.names), 'utf8'))
+  assertAcceptedBreaks('names', findMissingNames(released, await readNames(rootDirectory)))
+})

@@ -1,4 +1,4 @@
-/** A cluster of release 0.2.0 is upgraded and grows to six partitions, under an application of 0.2.0. */
+/** A cluster of release 0.2.0 is upgraded with a stop, and grows to six partitions under load. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
@@ -6,7 +6,7 @@ import { startPostgres } from '@settee/databases/postgres'
 import { forkNode } from '@settee/test-support/process'
 import { checkOut } from '../src/checkout.ts'
 import type { Effects, Operation } from '../src/partitions/application-process.ts'
-import { environmentWith, eventually } from '../src/processes.ts'
+import { environmentWith, eventually, startControlPlane } from '../src/processes.ts'
 import { readReleaseCommits } from '../src/published.ts'
 import { createTemporaryFolder, rootDirectory } from '../src/releases.ts'
 import { Nodes } from '../src/rolling/nodes.ts'
@@ -35,21 +35,12 @@ async function startApplication(t: TestContext, root: string, urls: string, fold
   }
   const askAll = (name: Operation, ids: readonly string[]) =>
     Promise.all(ids.map((id) => ask(name, id)))
-  return { ask, askAll, stop: () => application.kill() }
+  return { ask, askAll, stop: (signal?: NodeJS.Signals) => application.kill(signal) }
 }
 
-async function upgrade(nodes: Nodes): Promise<void> {
-  const { leader } = await nodes.waitUntilHealthy()
-  const successor = nodes.all.find((node) => node !== leader)!
-  await nodes.replace(successor, rootDirectory)
-  await nodes.moveLeadTo(successor, rootDirectory)
-  await nodes.waitUntilHealthy()
-  await assert.rejects(
-    nodes.api('POST /partition/grow', { by: 'ada', count: 6 }),
-    /partitions need 0\.3\.0 on every node, but .*0\.2\.0/,
-  )
-  assert.equal((await nodes.api<PartitionList>('GET /partition/partitions')).items.length, 1)
-  await nodes.replace(leader, rootDirectory)
+async function upgradeWithStop(nodes: Nodes): Promise<void> {
+  for (const { server } of nodes.all) assert.equal(await server.stop('SIGTERM'), 0)
+  for (const node of nodes.all) node.server = await startControlPlane(node.args)
   await nodes.waitUntilHealthy()
 }
 
@@ -67,7 +58,7 @@ async function grow(nodes: Nodes): Promise<void> {
   })
 }
 
-test('data of 0.2.0 grows only after the upgrade, and nothing is lost, doubled or reordered', async (t) => {
+test('data of 0.2.0 grows after the upgrade, and nothing is lost, doubled or reordered', async (t) => {
   await using stack = new AsyncDisposableStack()
   const previous = stack.use(await checkOut(readReleaseCommits().get('0.2.0')!)).path
   const folder = stack.use(createTemporaryFolder()).path
@@ -75,11 +66,11 @@ test('data of 0.2.0 grows only after the upgrade, and nothing is lost, doubled o
   const nodes = stack.use(new Nodes())
   await nodes.start(previous, folder, postgres.url)
   await nodes.waitUntilHealthy()
-  const { ask, askAll, stop } = await startApplication(t, previous, nodes.urls, folder)
-  stack.defer(stop)
+  let application = await startApplication(t, previous, nodes.urls, folder)
+  stack.defer(() => application.stop())
   const approve = async (ids: readonly string[]): Promise<void> =>
     assert.deepEqual(
-      await askAll('approve', ids),
+      await application.askAll('approve', ids),
       ids.map((id) => `approved ${id}`),
     )
 
@@ -90,14 +81,18 @@ test('data of 0.2.0 grows only after the upgrade, and nothing is lost, doubled o
     idsOf('later'),
   ]
   const startAll = (ids: readonly string[]) =>
-    Promise.all((['mail', 'start', 'entry'] as const).map((name) => askAll(name, ids)))
+    Promise.all((['mail', 'start', 'entry'] as const).map((name) => application.askAll(name, ids)))
   await startAll([...ended, ...waiting])
   await approve(ended)
-  await eventually(async () => {
-    const { mails, entries, debits } = await ask<Effects>('effects')
+  const before = await eventually(async () => {
+    const effects = await application.ask<Effects>('effects')
+    const { mails, entries, debits } = effects
     assert.deepEqual([mails.length, entries.length, debits.length], [120, 120, 120])
+    return effects
   })
-  await upgrade(nodes)
+  await application.stop('SIGTERM')
+  await upgradeWithStop(nodes)
+  application = await startApplication(t, rootDirectory, nodes.urls, folder)
 
   let isGrowing = true
   const load = async (): Promise<void> => {
@@ -114,9 +109,11 @@ test('data of 0.2.0 grows only after the upgrade, and nothing is lost, doubled o
   await approve([...waiting, ...during, ...later])
   const all = [...used, ...later]
   await eventually(async () => {
-    const { mails, entries, debits, wires, tokens } = await ask<Effects>('effects')
-    assert.deepEqual(entries, all)
-    for (const ids of [mails, debits, wires]) assert.deepEqual(ids.toSorted(), all.toSorted())
+    const effects = await application.ask<Effects>('effects')
+    assert.deepEqual([...before.entries, ...effects.entries], all)
+    for (const kind of ['mails', 'debits', 'wires'] as const)
+      assert.deepEqual([...before[kind], ...effects[kind]].toSorted(), all.toSorted())
+    const { mails, tokens } = effects
     // The last six bits of a token name its partition.
     const laterTokens = tokens.filter((_, i) => later.includes(mails[i]!))
     assert.equal(new Set(laterTokens.map((token) => token % 64)).size, 6)

@@ -1,4 +1,4 @@
-/** The folders of a cluster of release 0.3.0 move into its database and back, while leaders are killed. */
+/** The folders of a cluster of the last release move into its database and back, while leaders are killed. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createApp } from '@settee/boot'
@@ -7,7 +7,7 @@ import { sleep } from '@settee/kit'
 import { consume, producer, topic } from '@settee/mq'
 import { checkOut } from '../src/checkout.ts'
 import { createApi, eventually, startControlPlane } from '../src/processes.ts'
-import { readReleaseCommits } from '../src/published.ts'
+import { readLastRelease } from '../src/published.ts'
 import { createTemporaryFolder, rootDirectory } from '../src/releases.ts'
 import { Nodes, type ClusterNode } from '../src/rolling/nodes.ts'
 
@@ -48,8 +48,8 @@ async function moveAndKill(nodes: Nodes, to: string, point: string): Promise<str
   return (await eventually(() => nodes.api<StoreView>('GET /mq/store'))).store
 }
 
-test('a move is refused beside 0.3.0, and afterwards no kill loses or doubles a message', async (t) => {
-  const old = await checkOut(readReleaseCommits().get('0.3.0')!)
+test('after an upgrade, no kill during a move loses or doubles a message', async (t) => {
+  const old = await checkOut(readLastRelease().commit)
   t.after(() => old.remove())
   const database = await sharePostgres()
   t.after(() => database.stop())
@@ -77,10 +77,6 @@ test('a move is refused beside 0.3.0, and afterwards no kill loses or doubles a 
   await nodes.replace(successor, rootDirectory)
   await nodes.moveLeadTo(successor, rootDirectory)
   await nodes.waitUntilHealthy()
-  await assert.rejects(
-    nodes.api('POST /mq/store/move', { by: 'ada' }),
-    new RegExp(`${leader.address} is of release 0\\.3\\.0`),
-  )
   await nodes.replace(leader, rootDirectory)
   await nodes.waitUntilHealthy()
 

@@ -1,6 +1,5 @@
-/** The data of remoting clients, as it passes between release 0.3.0 and today's. */
+/** The data of remoting clients, as it passes from 0.3.0 to today's code, and to the last release and back. */
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { startConsumer } from '../../packages/work/rocketmq/test/support/remoting-consumer.ts'
@@ -10,11 +9,12 @@ import {
 } from '../../packages/work/rocketmq/test/support/remoting-fixture.ts'
 import { checkOut } from '../src/checkout.ts'
 import { anyPorts, eventually, runSettee, startControlPlane } from '../src/processes.ts'
-import { readReleaseCommits } from '../src/published.ts'
+import { readLastRelease, readReleaseCommits } from '../src/published.ts'
 import { createTemporaryFolder, rootDirectory } from '../src/releases.ts'
 
 const old = await checkOut(readReleaseCommits().get('0.3.0')!)
-after(() => old.remove())
+const last = await checkOut(readLastRelease().commit)
+after(() => [old, last].forEach((one) => one.remove()))
 
 const [createTopic, endTransaction, commit] = [17, 37, 8]
 const retryTopic = '%RETRY%billing'
@@ -47,7 +47,7 @@ for (const signal of signals)
     using folder = createTemporaryFolder()
     let half: ReturnType<typeof endOf> | undefined
     let retryOffset = 0
-    for (const [i, root] of [old.path, rootDirectory, old.path, rootDirectory].entries()) {
+    for (const [i, root] of [old.path, rootDirectory, last.path, rootDirectory].entries()) {
       await using server = await start(root, folder.path)
       const { producer } = server
       const consumer = await server.join('first')
@@ -75,7 +75,7 @@ for (const signal of signals)
     }
   })
 
-test('a retired group of 0.3.0 is released, and 0.3.0 gives it what is left', async () => {
+test('a retired group of 0.3.0 is released, and the last release gives it what is left', async () => {
   using folder = createTemporaryFolder()
   const flags = ['--mq.retention=2s', '--mq.retention-size=256MiB']
   await using first = await start(old.path, folder.path, ...flags)
@@ -96,7 +96,7 @@ test('a retired group of 0.3.0 is released, and 0.3.0 gives it what is left', as
   await second.producer.send('last', {}, { e: 1 })
   await second.stop('SIGKILL')
 
-  await using third = await start(old.path, folder.path)
+  await using third = await start(last.path, folder.path)
   const returned = await third.join('c')
   assert.equal((await returned.take(1)).ids, 'last')
   const { code, next } = await returned.take(0)
@@ -104,7 +104,7 @@ test('a retired group of 0.3.0 is released, and 0.3.0 gives it what is left', as
 })
 
 for (const signal of signals)
-  test(`0.3.0 refuses 16 queues after ${signal}; repair, backup and restore keep them`, async () => {
+  test(`after ${signal}, repair, backup and restore keep 16 queues`, async () => {
     using folder = createTemporaryFolder()
     const [data, copy, file] = ['data', 'copy', 'backup'].map((name) => join(folder.path, name))
     await using first = await start(rootDirectory, data!)
@@ -116,7 +116,6 @@ for (const signal of signals)
     await pullRetries(before, 0)
     await first.producer.call(createTopic, { topic: 'orders', perm: 4 })
     await first.stop(signal)
-    await assert.rejects(async () => (await start(old.path, data!)).stop('SIGKILL'), /code 3/)
 
     await runSettee(['repair', `--data=${data}`])
     await runSettee(['backup', file!, '--offline', `--data=${data}`])
@@ -127,13 +126,3 @@ for (const signal of signals)
     assert.equal((await pullRetries(consumer, 0)).ids, 'a')
     assert.equal((await second.producer.send('d')).code, 16)
   })
-
-test('0.3.0 refuses imported accounts, and so cannot ignore their rights', async () => {
-  using folder = createTemporaryFolder()
-  const [data, file] = [join(folder.path, 'data'), join(folder.path, 'plain_acl.yml')]
-  writeFileSync(file, 'accounts:\n  - accessKey: billing-service\n    secretKey: night-shift\n')
-  await using server = await start(rootDirectory, data)
-  await runSettee(['mq', 'import-accounts', file, `--url=${server.url}`])
-  await server.stop('SIGTERM')
-  await assert.rejects(async () => (await start(old.path, data)).stop('SIGKILL'), /code 3/)
-})

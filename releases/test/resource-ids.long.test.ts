@@ -1,8 +1,9 @@
-/** Release 0.3.0 and the working tree share a database whose address 0.3.0 derives wrongly. */
+/** Release 0.3.0 leaves a branch in a database whose address it derives wrongly. */
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { createTemporaryFolder } from '@settee/test-support/folder'
 import { createFileOwner, onCleanUp } from '@settee/test-support/owner'
 import { startTestPostgres, type TestPostgres } from '@settee/test-support/postgres'
 import { until } from '@settee/test-support/until'
@@ -38,15 +39,13 @@ for (const pool of [plain, wrong.openPool('postgres')]) {
 const readBalance = async (): Promise<unknown> =>
   (await plain.query('SELECT balance FROM account')).rows[0].balance
 
-async function startCoordinator(t: TestContext, { createTxServer, createMemoryJournal }: Release) {
-  const server = createTxServer({
-    port: 0,
-    journal: createMemoryJournal(),
-    onFailed: assert.ifError,
-  })
+async function startCoordinator(t: TestContext, release: Release, dir: string, port = 0) {
+  const journal = release.createFileJournal({ dir })
+  const server = release.createTxServer({ port, journal, onFailed: assert.ifError })
   await server.start()
-  onCleanUp(t, () => server.stop())
-  async function start(release: Release, applicationId: string, database: TestPostgres = right) {
+  const stop = () => server.stop()
+  onCleanUp(t, stop)
+  async function connect(applicationId: string, database: TestPostgres) {
     const { user, password, port } = database
     const connectionString = `postgres://${user}:${password}@localhost/postgres?host=127.0.0.1&port=${port}`
     const tx = release.createTx({ applicationId, address: server.address })
@@ -60,63 +59,26 @@ async function startCoordinator(t: TestContext, { createTxServer, createMemoryJo
     }
     return { tx, change }
   }
-  async function expectUndone(xid: string): Promise<void> {
-    await until(() => !server.state.transactions.has(xid))
-    assert.equal(await readBalance(), 1)
-  }
-  return { server, start, expectUndone }
+  return { server, connect, stop }
 }
 
-for (const [name, release] of Object.entries({ old, current })) {
-  test(`both releases share locks through the ${name} coordinator`, async (t) => {
-    const { start, expectUndone } = await startCoordinator(t, release)
-    for (const [first, second] of [
-      [current, old],
-      [old, current],
-    ] as const) {
-      const holder = await start(first, 'stock')
-      const xid = await holder.change()
-      await assert.rejects((await start(second, 'stock')).change(), {
-        code: 'SETTEE_TX_LOCK_CONFLICT',
-      })
-      await holder.tx.rollback(xid)
-      await expectUndone(xid)
-    }
-  })
+test('a pending branch of 0.3.0 keeps its lock, and only its own database ends it', async (t) => {
+  const dir = createTemporaryFolder(t)
+  const before = await startCoordinator(t, old, dir)
+  const previous = await before.connect('stock', right)
+  const xid = await previous.change()
+  await previous.tx.close()
+  await before.stop()
 
-  test(`a pending branch of 0.3.0 ends through the ${name} coordinator`, async (t) => {
-    const { start, expectUndone } = await startCoordinator(t, release)
-    const previous = await start(old, 'stock')
-    const xid = await previous.change()
-    await previous.tx.close()
-    await (await start(current, 'stock')).tx.rollback(xid)
-    await expectUndone(xid)
-  })
-
-  test(`another database confirms nothing if only the ${name === 'old' ? 'coordinator' : 'branch'} is old`, async (t) => {
-    const { start, expectUndone } = await startCoordinator(t, release)
-    const previous = await start(release === old ? current : old, 'stock')
-    const xid = await previous.change()
-    await previous.tx.close()
-    const { status } = await (await start(current, 'order', wrong)).tx.rollback(xid)
-    assert.notEqual(status, 'finished')
-    await start(current, 'stock')
-    await expectUndone(xid)
-  })
-}
-
-test('0.3.0 does not apply an undo log of version 2', async (t) => {
-  const { server, start, expectUndone } = await startCoordinator(t, old)
-  const writer = await start(current, 'stock')
-  const xid = await writer.change()
-  await plain.query(
-    "UPDATE undo_log SET context = 'serializer=#settee-v2:jackson&compressorType=NONE'",
-  )
-  await writer.tx.close()
-  const { status } = await (await start(old, 'order')).tx.rollback(xid)
+  const port = Number(before.server.address.split(':')[1])
+  const { server, connect } = await startCoordinator(t, current, dir, port)
+  const rival = await connect('stock', right)
+  await assert.rejects(rival.change(), { code: 'SETTEE_TX_LOCK_CONFLICT' })
+  await rival.tx.close()
+  const { status } = await (await connect('order', wrong)).tx.rollback(xid)
   assert.notEqual(status, 'finished')
   assert.equal(await readBalance(), 2)
-  await start(current, 'stock')
-  await server.retryTransaction({ xid, by: 'ada', note: '' })
-  await expectUndone(xid)
+  await connect('stock', right)
+  await until(() => !server.state.transactions.has(xid))
+  assert.equal(await readBalance(), 1)
 })

@@ -7,9 +7,8 @@ import { createApp, workflows } from 'settee'
 import { checkOut } from '../src/checkout.ts'
 import { createDatabase, withPool } from '../src/data/postgres.ts'
 import { eventually } from '../src/processes.ts'
-import { readReleaseCommits } from '../src/published.ts'
-import { createTemporaryFolder, currentVersion, listEarlierReleases } from '../src/releases.ts'
-import { rootDirectory, snapshotFiles } from '../src/releases.ts'
+import { readLastRelease } from '../src/published.ts'
+import { createTemporaryFolder, currentVersion, rootDirectory } from '../src/releases.ts'
 import { forkApplication, type Application } from '../src/rolling/application.ts'
 import { createTables } from '../src/rolling/audit.ts'
 import { Nodes } from '../src/rolling/nodes.ts'
@@ -142,38 +141,38 @@ async function audit({ bank, client, payment }: Cluster): Promise<void> {
   console.log(`audited ${rows.length} payments`)
 }
 
-for (const old of listEarlierReleases(snapshotFiles.partitions)) {
-  test(`open workflows in partitions go from ${old} to the working tree, with each effect once`, async () => {
-    await using stack = new AsyncDisposableStack()
-    const previous = stack.use(await checkOut(readReleaseCommits().get(old)!)).path
-    const cluster = await startCluster(stack, previous)
-    const { nodes, workers, startWorker } = cluster
-    startWorker(previous, 'old1', 'hold')
-    await checkHeldPayments(cluster)
-    startWorker(previous, 'old2')
-    const versions = [old, old, old]
-    await runStage(cluster, versions)
+const { name: old, commit } = readLastRelease()
 
-    const { leader } = await nodes.waitUntilHealthy()
-    for (const [i, node] of [...nodes.all.filter((one) => one !== leader), leader].entries()) {
-      await nodes.replace(node, rootDirectory)
-      versions[i] = currentVersion()
-      await runStage(cluster, versions)
-    }
+test(`open workflows in partitions go from ${old} to the working tree, with each effect once`, async () => {
+  await using stack = new AsyncDisposableStack()
+  const previous = stack.use(await checkOut(commit)).path
+  const cluster = await startCluster(stack, previous)
+  const { nodes, workers, startWorker } = cluster
+  startWorker(previous, 'old1', 'hold')
+  await checkHeldPayments(cluster)
+  startWorker(previous, 'old2')
+  const versions = [old, old, old]
+  await runStage(cluster, versions)
 
-    // One worker aborts its held steps, and the other is killed in them.
-    assert.equal(await stopWorker(cluster, 'old1', 'SIGTERM'), 0)
-    startWorker(rootDirectory, 'new1')
+  const { leader } = await nodes.waitUntilHealthy()
+  for (const [i, node] of [...nodes.all.filter((one) => one !== leader), leader].entries()) {
+    await nodes.replace(node, rootDirectory)
+    versions[i] = currentVersion()
     await runStage(cluster, versions)
-    await stopWorker(cluster, 'old2', 'SIGKILL')
-    startWorker(rootDirectory, 'new2')
-    await runStage(cluster, versions)
+  }
 
-    await releaseHeldPayments(cluster)
-    await Promise.all(workers.values().map(({ endLoad }) => endLoad()))
-    await audit(cluster)
-  })
-}
+  // One worker aborts its held steps, and the other is killed in them.
+  assert.equal(await stopWorker(cluster, 'old1', 'SIGTERM'), 0)
+  startWorker(rootDirectory, 'new1')
+  await runStage(cluster, versions)
+  await stopWorker(cluster, 'old2', 'SIGKILL')
+  startWorker(rootDirectory, 'new2')
+  await runStage(cluster, versions)
+
+  await releaseHeldPayments(cluster)
+  await Promise.all(workers.values().map(({ endLoad }) => endLoad()))
+  await audit(cluster)
+})
 
 test('the audit reports lost, doubled, unknown and restarted payments', async (t) => {
   const postgres = await startPostgres()

@@ -1,21 +1,13 @@
-/** Three nodes go from an earlier release to the working tree, one at a time and under load. */
+/** Three nodes go from the last release to the working tree, one at a time and under load. */
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { startPostgres } from '@settee/databases/postgres'
 import pg from 'pg'
 import { checkOut } from '../src/checkout.ts'
 import { createDatabase, findCheckpoint } from '../src/data/postgres.ts'
 import { eventually } from '../src/processes.ts'
-import { readReleaseCommits } from '../src/published.ts'
-import {
-  createTemporaryFolder,
-  currentVersion,
-  listEarlierReleases,
-  readJson,
-  rootDirectory,
-  snapshotFiles,
-} from '../src/releases.ts'
+import { readLastRelease } from '../src/published.ts'
+import { createTemporaryFolder, currentVersion, rootDirectory } from '../src/releases.ts'
 import { forkApplication } from '../src/rolling/application.ts'
 import {
   countEffects,
@@ -29,20 +21,17 @@ import { createRaftUrl, Nodes } from '../src/rolling/nodes.ts'
 const effectsPerStage = 50
 const stageLimitMs = 300_000
 
-/** A release can keep its journal in an engine if its snapshot has such a fixture. */
-const engines = { PostgreSQL: snapshotFiles.cluster, Raft: snapshotFiles.raft }
+const lastRelease = readLastRelease()
 
-for (const [engine, fixture] of Object.entries(engines)) {
-  for (const release of listEarlierReleases(fixture)) {
-    test(`three nodes on ${engine} go from ${release} to the working tree, and lose or double nothing`, () =>
-      upgrade(readReleaseCommits().get(release)!, engine === 'Raft'))
-  }
+for (const engine of ['PostgreSQL', 'Raft']) {
+  test(`three nodes on ${engine} go from ${lastRelease.name} to the working tree, and lose or double nothing`, () =>
+    upgrade(engine === 'Raft'))
 }
 
-async function upgrade(commit: string, isRaft: boolean): Promise<void> {
+async function upgrade(isRaft: boolean): Promise<void> {
   await using stack = new AsyncDisposableStack()
-  const previous = stack.use(await checkOut(commit)).path
-  const old = readJson<{ version: string }>(join(previous, 'package.json')).version
+  const previous = stack.use(await checkOut(lastRelease.commit)).path
+  const old = lastRelease.name
   const now = currentVersion()
   assert.notEqual(old, now)
   const folder = stack.use(createTemporaryFolder()).path

@@ -1,19 +1,16 @@
-/** Every export of every release still accepts what it accepted, and returns what it returned. */
-import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
-import { listReleases, rootDirectory, snapshotFiles, unpackInto } from '../src/releases.ts'
+/** Every export of the last release still accepts what it accepted, and returns what it returned. */
+import { test } from 'node:test'
+import { assertAcceptedBreaks } from '../src/accepted-breaks.ts'
+import { readLastRelease } from '../src/published.ts'
+import { rootDirectory, snapshotFiles, unpackInto } from '../src/releases.ts'
 import { findBreaks } from '../src/signatures/breaks.ts'
 import { openProgram } from '../src/signatures/program.ts'
 
-const releases = listReleases(snapshotFiles.declarations)
-const program = openProgram(rootDirectory, releases, (release, folder) =>
-  unpackInto(folder, release, snapshotFiles.declarations),
-)
-after(() => program[Symbol.dispose]())
+const { name } = readLastRelease()
 
-for (const release of releases) {
-  test(`every signature of ${release} is still compatible`, () => {
-    const breaks = findBreaks(program, release)
-    assert.ok(breaks.length === 0, `These changes break programs:\n${breaks.join('\n')}`)
-  })
-}
+test(`only the accepted signatures of ${name} have changed`, () => {
+  using program = openProgram(rootDirectory, [name], (release, folder) =>
+    unpackInto(folder, release, snapshotFiles.declarations),
+  )
+  assertAcceptedBreaks('signatures', findBreaks(program, name))
+})

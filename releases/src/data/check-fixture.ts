@@ -110,11 +110,11 @@ async function finishExecutorRun(
   record: FixtureRecord,
 ): Promise<void> {
   await executor.reportSuccess(await findExecutorAdmin(server), record.executorRun)
-  const { items } = await server.api<{ items: { standing: string }[] }>(
+  const { items } = await server.api<{ items: { status: string }[] }>(
     'GET /job/jobs/report/firings',
   )
   // All three are successes at the first attempt; a run in an older fixture counts as long.
-  assert.match(items.map(({ standing }) => standing).join(), /^(succeeded|wasLong|wasLate)$/)
+  assert.match(items.map(({ status }) => status).join(), /^(succeeded|wasLong|wasLate)$/)
   assert.deepEqual(executor.runs, [], 'the run was sent a second time')
 }
 

@@ -93,9 +93,9 @@ export async function logIn(url: string, name: string, password: string): Promis
 
 /** The URL at which executors of XXL-Job reach the scheduler. */
 export async function findExecutorAdmin({ api }: Pick<Server, 'api'>): Promise<string> {
-  const { doors } = await api<{ doors: { name: string; address: string }[] }>(
+  const { listeners } = await api<{ listeners: { name: string; address: string }[] }>(
     'GET /system/overview',
   )
-  const { address } = doors.find(({ name }) => name === 'xxl')!
+  const { address } = listeners.find(({ name }) => name === 'xxl')!
   return address.startsWith('http') ? address : `http://${address}`
 }

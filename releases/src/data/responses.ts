@@ -55,6 +55,14 @@ const volatileFields: ReadonlySet<string> = new Set([
   'summary',
 ])
 
+/** The fields that earlier releases have recorded under another name. */
+const renamedFields: Readonly<Record<string, string>> = {
+  needsPerson: 'needsOperator',
+  order: 'action',
+  sentence: 'message',
+  standing: 'status',
+}
+
 /** The run on the executor is shown as long once the fixture is older than half of its timeout. */
 const volatilePaths = /^\/job\/jobs\/report\/firings\.items\[0\]\.(standing|why)$/
 const executorRunStatus = '/job/jobs/report/firings.items[0].status'
@@ -116,9 +124,11 @@ export function findDifferences(recorded: unknown, current: unknown, path: strin
   }
   if (isObject(recorded) && isObject(current)) {
     const fields = path === executorRunCounts ? { running: current['long'], ...current } : current
-    return Object.entries(recorded)
-      .filter(([field]) => !(volatileFields.has(field) && field in fields))
-      .flatMap(([field, value]) => findDifferences(value, fields[field], `${path}.${field}`))
+    return Object.entries(recorded).flatMap(([field, value]) => {
+      const name = field in fields ? field : (renamedFields[field] ?? field)
+      if (volatileFields.has(field) && name in fields) return []
+      return findDifferences(value, fields[name], `${path}.${field}`)
+    })
   }
   if (recorded === current || volatilePaths.test(path)) return []
   if (path === executorRunStatus && recorded === 'running' && current === 'long') return []

@@ -1,6 +1,6 @@
 /**
  * The application of the data fixtures. It runs on a release to leave unfinished work, and on
- * today's code to finish that work. So it may use only names that the release 6ed8e4b has.
+ * today's code to finish that work.
  */
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
@@ -50,7 +50,7 @@ export async function startShop(url: string, folder: string, isFaulty: boolean) 
     if (isFaulty && canFail) throw new Error(`cannot ${what} ${id}`)
     calls.push(`${what} ${id}`)
   }
-  const connect = (context: settee.House) => {
+  const connect = (context: settee.AppContext) => {
     const tx = settee.transactions(context)
     const database = at(tx, file, { resourceId: 'sqlite:account' })
     const reserve = settee.tcc(tx, {
@@ -84,12 +84,19 @@ export async function startShop(url: string, folder: string, isFaulty: boolean) 
   if (!isFaulty)
     app.use(settee.consume(paid, (order) => handle('ship', order), { group: 'shipping' }))
   const running = await app.start({ argv: argumentsOf(url, folder) })
-  const context = running.house
+  const context = running.context
   const stop = async (): Promise<void> => {
     await running.stop()
     await connected.database.end()
   }
-  return { ...connected, file, calls, context, settings: shopSettings.of(context), stop }
+  return {
+    ...connected,
+    file,
+    calls,
+    context,
+    settings: settee.settingsOf(context, shopSettings),
+    stop,
+  }
 }
 
 /**
@@ -100,7 +107,7 @@ export async function readCopiedLimit(url: string, folder: string): Promise<numb
   const app = settee.createApp({ name: 'shop' }).use(shopSettings)
   const flags = ['--config.wait=100ms', `--shop.key=${credentials.bankKey}`]
   const running = await app.start({ argv: [...argumentsOf(url, folder), ...flags] })
-  const { limit } = shopSettings.of(running.house)
+  const { limit } = settee.settingsOf(running.context, shopSettings)
   await running.stop()
   return limit
 }

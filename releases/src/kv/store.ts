@@ -1,6 +1,6 @@
 /** The key-value store of a fixture: three nodes in this process, with the folders `a`, `b` and `c`. */
 import { join } from 'node:path'
-import { connectKv, startKvServer, type KvChange, type KvClient } from '@settee/raft/kv'
+import { connectKv, startKvServer, type KvChange, type KvClient } from '@settee/kv'
 
 export const nodeNames = ['a', 'b', 'c'] as const
 

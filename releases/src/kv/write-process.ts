@@ -4,7 +4,7 @@
  *     node write-process.ts FOLDER
  */
 import assert from 'node:assert/strict'
-import type { KvClient } from '@settee/raft/kv'
+import type { KvClient } from '@settee/kv'
 import { runWriter } from '../run-writer.ts'
 import { choosePorts } from '../stored-ports.ts'
 import {

@@ -21,7 +21,6 @@ export class Declarations {
   readonly #read: (file: string) => string
   readonly #statements = new Map<string, readonly Node[]>()
   readonly #exports = new Map<string, Exports>()
-  readonly #augmentations: (Declaration & { readonly target: string })[] = []
 
   /** @param entries the source file of each entry point, by its import specifier. */
   constructor(entries: ReadonlyMap<string, string>, read: (file: string) => string) {
@@ -41,28 +40,6 @@ export class Declarations {
       if (specifier?.type !== 'ImportSpecifier') return []
       return this.#importedBy(file, statement.source.value).get(textOf(specifier.imported)) ?? []
     })
-  }
-
-  /** Reads the `declare module` blocks of the files that `entryFile` imports without names. */
-  loadAugmentations(entryFile: string): void {
-    for (const statement of this.#statementsOf(entryFile)) {
-      if (statement.type !== 'ImportDeclaration' || statement.specifiers.length > 0) continue
-      if (!statement.source.value.startsWith('.')) continue
-      const file = join(dirname(entryFile), statement.source.value)
-      for (const block of this.#statementsOf(file)) {
-        if (block.type !== 'TSModuleDeclaration' || block.id.type !== 'Literal') continue
-        const target = join(dirname(file), block.id.value)
-        for (const node of block.body?.body ?? []) this.#augmentations.push({ file, node, target })
-      }
-    }
-  }
-
-  /** The loaded interfaces that the compiler merges into a class or an interface. */
-  augmentationsOf({ file, node }: Declaration): Declaration[] {
-    const [name] = namesDeclaredBy(node)
-    return this.#augmentations.filter(
-      (one) => one.target === file && namesDeclaredBy(one.node)[0] === name,
-    )
   }
 
   exportsOf(file: string): Exports {

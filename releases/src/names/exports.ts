@@ -10,17 +10,12 @@ import type { Names } from './names.ts'
 
 const errorCode = /(?<=^ +)SETTEE_\w+(?=: \{)/gm
 
-/** @param includes selects the entry points. */
-export function readExports(
-  root: string,
-  includes = (entry: string): boolean => !isInternal(entry),
-): Names {
+export function readExports(root: string): Names {
   const files = new Map(findEntryPoints(root).map(({ entry, file }) => [entry, file]))
   const declarations = new Declarations(files, (file) =>
     withoutInternalMembers(readFileSync(file, 'utf8')),
   )
-  for (const file of files.values()) declarations.loadAugmentations(file)
-  const entries = [...files.keys()].filter(includes)
+  const entries = [...files.keys()].filter((entry) => !isInternal(entry))
   const [values, types, members]: [string[], string[], string[]] = [[], [], []]
   for (const entry of entries) {
     for (const [name, found] of declarations.exportsOf(files.get(entry)!)) {

@@ -18,16 +18,13 @@ export function membersOf(all: Declarations, { file, node }: Declaration, depth 
     return all.find(file, id.name).flatMap((found) => membersOf(all, found, depth + 1))
   }
 
-  const added = (): string[] =>
-    all.augmentationsOf({ file, node }).flatMap((found) => membersOf(all, found, depth + 1))
-
   switch (node.type) {
     case 'TSInterfaceDeclaration':
-      return [...publicKeysOf(node.body.body), ...node.extends.flatMap(ofNode), ...added()]
+      return [...publicKeysOf(node.body.body), ...node.extends.flatMap(ofNode)]
     case 'TSInterfaceHeritage':
       return ofReference(node.expression, node.typeArguments?.params)
     case 'ClassDeclaration':
-      return [...publicKeysOf(node.body.body), ...ofReference(node.superClass), ...added()]
+      return [...publicKeysOf(node.body.body), ...ofReference(node.superClass)]
     case 'TSTypeAliasDeclaration':
       return ofNode(node.typeAnnotation)
     case 'TSTypeLiteral':

@@ -21,13 +21,11 @@ function namesOf(sources: Readonly<Record<string, string>>): Names {
 }
 
 const sources = {
-  'index.ts': `import './old.ts'
-    export { pay, Account, type Order } from './bank.ts'`,
+  'index.ts': `export { pay, Account, type Order } from './bank.ts'`,
   'bank.ts': `import type { Base } from 'bank/internal/base'
     export function pay() {}
     export class Account { #cents = 0; close() {} }
     export interface Order extends Omit<Base, 'hidden'> { cents: number }`,
-  'old.ts': `declare module './bank.ts' { interface Account { shut(): void } }`,
   'base.ts': 'export interface Base { id: string; hidden: string }',
   'errors.ts': 'export const errors = {\n  SETTEE_BANK_EMPTY: {},\n}',
 }
@@ -36,8 +34,6 @@ const edits: readonly (readonly [keyof typeof sources, string, string, string[]]
   ['index.ts', 'pay, ', '', ['values: bank pay']],
   ['index.ts', 'Account', 'type Account', ['values: bank Account']],
   ['bank.ts', 'close()', 'end()', ['members: bank Account.close']],
-  ['old.ts', 'shut()', 'end()', ['members: bank Account.shut']],
-  ['index.ts', "import './old.ts'", '', ['members: bank Account.shut']],
   ['base.ts', 'id: string; ', '', ['members: bank Order.id']],
   ['base.ts', 'id: string; ', '\n  /** @internal */\n  id: string\n', ['members: bank Order.id']],
   ['base.ts', 'id:', '\n  /**\n   * @internal\n   */\n  x(\n    y: 1,\n  ): void\n  id:', []],

@@ -5,12 +5,9 @@ import { readExports } from './exports.ts'
 import type { Names } from './names.ts'
 import { readRoutes } from './routes.ts'
 
-export async function readNames(
-  root: string,
-  includes: (entry: string) => boolean,
-): Promise<Names> {
+export async function readNames(root: string): Promise<Names> {
   return {
-    ...readExports(root, includes),
+    ...readExports(root),
     ...(await readCommands(root)),
     ...readApplicationFlags(root),
     ...(await readRoutes(root)),

@@ -32,7 +32,7 @@ const payout = settee
     },
   })
 
-const { house } = await settee
+const { context } = await settee
   .createApp({ name: 'bank' })
   .use(settee.orchestrate(payout))
   .use(
@@ -45,7 +45,7 @@ const { house } = await settee
     settee.schedule(entry, { overlap: 'queue' }, (run) => void effects.entries.push(run.payload)),
   )
   .start({ argv: [`--url=${process.argv[2]}`, '--job.timeout=3m', '--log.level=error'] })
-const [jobs, sagas] = [settee.jobs(house), settee.sagas(house)]
+const [jobs, sagas] = [settee.jobs(context), settee.sagas(context)]
 
 /** Each takes an id. Those that start something return whether the id was a duplicate. */
 const operations = {

@@ -38,10 +38,10 @@ const app = await settee
     }),
   )
   .start({ argv: [`--url=${urls}`, '--log.level=error'] })
-const tx = settee.transactions(app.house)
+const tx = settee.transactions(app.context)
 const database = at(tx, new pg.Pool({ connectionString }))
-const { send } = settee.producer(app.house)
-const { enqueue } = settee.jobs(app.house)
+const { send } = settee.producer(app.context)
+const { enqueue } = settee.jobs(app.context)
 
 /** Each loop has its own pair of accounts, so that the loops do not wait for each other's locks. */
 function transfer(id: string, loop: number, mustFail: boolean): Promise<void> {

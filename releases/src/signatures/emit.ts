@@ -24,11 +24,7 @@ export const compilerOptions = {
 } as const
 
 /** Fills `target` with `entries.json` and a folder `node_modules/NAME` for each package. */
-export async function emitDeclarations(
-  root: string,
-  target: string,
-  includes: (entry: string) => boolean = () => true,
-): Promise<void> {
+export async function emitDeclarations(root: string, target: string): Promise<void> {
   using output = createTemporaryFolder()
   const entryPoints = findEntryPoints(root)
   const packages = Map.groupBy(entryPoints, ({ folder }) => folder)
@@ -46,7 +42,7 @@ export async function emitDeclarations(
     const manifest = { name, type: 'module', exports: Object.fromEntries(exports) }
     writeFileSync(join(installed, 'package.json'), JSON.stringify(manifest))
   }
-  const promised = entryPoints.filter((one) => isPromised(one) && includes(one.entry))
+  const promised = entryPoints.filter(isPromised)
   writeFileSync(join(target, entriesFile), JSON.stringify(promised.map(({ entry }) => entry)))
 }
 

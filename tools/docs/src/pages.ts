@@ -32,11 +32,12 @@ export function readPages(
     '{packages,packages/*,examples,tools}/*/README.md',
     '{bench,deploy,interop,releases}/README.md',
   ],
+  root: string = rootDirectory,
 ): Page[] {
-  return globSync(patterns, { cwd: rootDirectory })
+  return globSync(patterns, { cwd: root })
     .map((path) => path.replaceAll(sep, '/'))
     .toSorted()
-    .map((path) => ({ path, text: readFileSync(join(rootDirectory, path), 'utf8') }))
+    .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
 }
 
 const fencedBlock = /(?:<!-- context:((?:(?!-->)[^])*)-->\s*?)?^( *)```(\w*).*\n([^]*?)^ *```/gm

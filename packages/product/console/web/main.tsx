@@ -2,8 +2,6 @@
 import { StrictMode } from 'react'
 import { createRoot } from 'react-dom/client'
 import { App } from './app.tsx'
-import { system } from './live/answers.ts'
-import { registerApis } from './live/older-server.ts'
 import { loadSections } from './sections.ts'
 import { themeClass } from './theme.ts'
 import './styles/base.css'
@@ -17,7 +15,6 @@ document.documentElement.classList.add(themeClass)
 const root = document.querySelector('#root')
 if (root === null) throw new Error('index.html has no element #root')
 const sections = await loadSections()
-registerApis([system, ...sections.map(({ api }) => api)])
 createRoot(root).render(
   <StrictMode>
     <App sections={sections} />

@@ -9,9 +9,7 @@ const files = import.meta.glob<{ readonly section: Section }>('../../../*/*/web/
 
 export async function loadSections(): Promise<readonly Section[]> {
   const modules = await Promise.all(Object.values(files).map((load) => load()))
-  return modules
-    .map(({ section }) => section)
-    .toSorted((one, other) => one.order - other.order)
+  return modules.map(({ section }) => section).toSorted((one, other) => one.order - other.order)
 }
 
 /** Returns the address that the navigation links to. */

@@ -51,10 +51,7 @@ async function serveAnswers(t: TestContext, listener: RequestListener): Promise<
 describe('help is printed on stdout, with exit code 0', () => {
   const cases: readonly (readonly [string[], RegExp])[] = [
     [[], /^(?=[^]*Usage: settee COMMAND)(.*\n){20,30}$/],
-    [
-      ['help'],
-      /Usage: settee COMMAND[^]*init FOLDER[^]*\n {2}incidents +\w[^]*--tx\.port PORT/,
-    ],
+    [['help'], /Usage: settee COMMAND[^]*init FOLDER[^]*\n {2}incidents +\w[^]*--tx\.port PORT/],
     [['--help'], /^(?=[^]*\n {2}Transactions +tx, )(.*\n){20,30}$/],
     [['-h'], /Usage: settee COMMAND/],
     [['server', '--help'], /^(?![^]*tx list)[^]*Usage: settee server [^]*of tx:\n[^]*--tx\.port /],

@@ -49,10 +49,7 @@ export function defineMessages<const Texts extends Readonly<Record<string, strin
   englishTexts: Texts,
   chineseTexts: Readonly<Record<keyof Texts, string>>,
   serverKeysInChinese: Readonly<
-    Record<
-      `${'incident' | 'timeline' | 'change' | 'choice'}.${string}`,
-      string
-    >
+    Record<`${'incident' | 'timeline' | 'change' | 'choice'}.${string}`, string>
   > = {},
   ...catalogs: readonly TranslatedCatalog[]
 ): Messages<SharedKey | (keyof Texts & string)> {
