@@ -105,11 +105,9 @@ const InstanceRow = v.object({
   /** The verified identity, and the token id or fingerprint; null for an anonymous process. */
   caller: v.nullable(v.string()),
   credential: v.nullable(v.string()),
-  /** Whether it is of release 0.2.0, which sends and reads only proofs that do not expire. */
-  needsOldProofs: v.optional(v.boolean()),
   /**
-   * `ahead`: it has changes that the control plane has lost. `unsupported`: it is of an earlier
-   * release or lacks the module `access`. `refused`: it cannot read the update; see `problem`.
+   * `ahead`: it has changes that the control plane has lost. `unsupported`: it
+   * lacks the module `access`. `refused`: it cannot read the update; see `problem`.
    */
   state: v.picklist(['current', 'pending', 'ahead', 'refused', 'unsupported']),
   /** The version of its rules; null if it has not reported one. */
@@ -117,9 +115,7 @@ const InstanceRow = v.object({
   problem: v.string(),
 })
 export type InstanceRow = ShownBy<typeof InstanceRow>
-const OldProofs = v.object({ acceptsOldProofs: v.boolean() })
 const Instances = v.object({
-  acceptsOldProofs: v.optional(v.boolean()),
   version: v.number(),
   instances: v.array(InstanceRow),
 })
@@ -268,28 +264,6 @@ export const accessApi = defineContract('settee.Access', {
     summary: 'Accept a revoked certificate again.',
     request: v.object({ fingerprint }),
     response: v.array(CertificateRow),
-  }),
-  revokeOldProofs: method({
-    http: 'POST /old-proofs/revoke',
-    role: 'admin',
-    summary: 'Send and accept only proofs that expire. Upgrade all processes first.',
-    request: v.object({
-      force: v.optional(
-        v.pipe(
-          v.boolean(),
-          v.description('Go on although processes that use old proofs are connected.'),
-        ),
-        false,
-      ),
-    }),
-    response: OldProofs,
-  }),
-  restoreOldProofs: method({
-    http: 'POST /old-proofs/restore',
-    role: 'admin',
-    summary: 'Accept old proofs again, which do not expire.',
-    request: noFields,
-    response: OldProofs,
   }),
   policy: method({
     http: 'GET /policy',

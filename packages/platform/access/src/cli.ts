@@ -75,16 +75,7 @@ export const cli: ModuleCli<typeof accessApi.methods> = {
         ),
     },
     draft: { render: ({ yaml }) => yaml.trimEnd() },
-    instances: {
-      render: ({ instances, acceptsOldProofs }) =>
-        paragraphs(
-          renderInstances(instances),
-          acceptsOldProofs === true &&
-            'Proofs that do not expire are accepted. When no process needs them, run settee access revoke-old-proofs.',
-        ),
-    },
-    revokeOldProofs: { render: () => 'Only proofs that expire are sent and accepted now.' },
-    restoreOldProofs: { render: () => 'Proofs that do not expire are accepted again.' },
+    instances: { render: ({ instances }) => renderInstances(instances) },
     publish: {
       render: ({ version }) =>
         `Processes now replace their rules and revocations with those of version ${version}. Follow them with settee access instances.`,
@@ -210,7 +201,7 @@ function renderInstances(instances: readonly InstanceRow[]): string {
       address: (one) => one.ip,
       caller: (one) => one.caller ?? 'anonymous',
       version: (one) => one.version,
-      state: (one) => stateLabels[one.state] + (one.needsOldProofs ? ', needs old proofs' : ''),
+      state: (one) => stateLabels[one.state],
     },
     footnote: ({ application, problem }) => problem && `${quoteName(application)}: ${problem}`,
     empty: 'No processes are connected.',

@@ -1,7 +1,5 @@
 export type { RuleFile } from './core/rule-file.ts'
 export { accessError } from './errors.ts'
-export { createProver } from './tokens.ts'
+export { createProver, signChallenge } from './tokens.ts'
 export { createRuleFileSchema } from './core/json-schema.ts'
 export { toQueueName } from './core/spellings.ts'
-export { ProofTime } from './proof-time.ts'
-export { createEpochProver, oldProofRefusal } from './tokens.ts'

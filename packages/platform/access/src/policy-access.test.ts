@@ -6,7 +6,13 @@ import { emptyPolicy, oldProofsCredential } from './core/policy.ts'
 import { Permissions } from './permissions.ts'
 import { PolicyAccess } from './policy-access.ts'
 import { TestAccess } from './testing.ts'
-import { createProver, describeToken, generateToken, ProofVerifier } from './tokens.ts'
+import {
+  createProver,
+  describeToken,
+  generateToken,
+  ProofVerifier,
+  signChallenge,
+} from './tokens.ts'
 
 test('a kept permission follows the rules, and a refusal names caller, resource and file', () => {
   const site = new TestAccess()
@@ -138,7 +144,7 @@ function createPair() {
     return { clock, access, setRevoked }
   }
   const [caller, provider] = [start(planeTime - 365 * 86_400_000), start(planeTime)]
-  const isAccepted = (proof = caller.access.proofFor('A', true)!) =>
+  const isAccepted = (proof = caller.access.proofFor('A')!) =>
     provider.access.callerOfProof(proof, 'A') !== undefined
   let time = planeTime
   /** Lets minutes pass, in which `listeners` reach the control plane. */
@@ -160,7 +166,7 @@ const planeTime = Date.UTC(2030, 0)
 
 test("a proof expires by the control plane's time, except for a request that is running", () => {
   const { caller, provider, isAccepted, pass } = createPair()
-  const proof = caller.access.proofFor('A', true)!
+  const proof = caller.access.proofFor('A')!
   pass(14, [caller, provider])
   assert.ok(isAccepted(proof))
   pass(3, [caller, provider])
@@ -183,15 +189,12 @@ test('calls go on without the control plane, and when its time jumps', () => {
   pass(5, [caller, provider], -86_400_000)
 })
 
-test('old proofs are sent to unknown providers and accepted, until they are revoked', () => {
+test('old proofs are never sent, and accepted only until they are revoked', () => {
   const { caller, provider, isAccepted } = createPair()
-  const old = caller.access.proofFor('A')!
-  assert.match(old, /^1\./)
-  for (const { setRevoked } of [caller, provider]) setRevoked(oldProofsCredential)
+  const old = signChallenge(caller.access.token, 'A')!
   assert.match(caller.access.proofFor('A')!, /^2\./)
+  provider.setRevoked(oldProofsCredential)
   assert.ok(isAccepted(old))
   provider.clock.advance(5000)
   assert.equal(isAccepted(old), false)
-  provider.setRevoked()
-  assert.ok(isAccepted(old))
 })

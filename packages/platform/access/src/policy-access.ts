@@ -6,13 +6,7 @@ import { maxNameLength } from './core/rule-file.ts'
 import { RuleSet } from './core/rule-set.ts'
 import { createError, Permissions } from './permissions.ts'
 import { ProofTime, type Epochs } from './proof-time.ts'
-import {
-  createEpochProver,
-  hashToken,
-  oldProofRefusal,
-  parseProof,
-  ProofVerifier,
-} from './tokens.ts'
+import { createEpochProver, hashToken, parseProof, ProofVerifier } from './tokens.ts'
 
 export interface PolicyAccessOptions {
   readonly clock: Clock
@@ -41,7 +35,7 @@ export class PolicyAccess implements InternalAccess {
   readonly #listeners = new Set<{ readonly listener: () => void }>()
   #revoked = new Set<string>()
   #services = new Set<string>()
-  #sendsOldProofs = true
+  #acceptsOldProofs = true
   #oldProofsUntilMs = -Infinity
   #prover = { token: '', prove: createEpochProver('') }
 
@@ -57,21 +51,15 @@ export class PolicyAccess implements InternalAccess {
     return typeof token === 'string' ? token : token.reveal()
   }
 
-  readonly proofFor: InternalAccess['proofFor'] = (contract, mayExpire = false) => {
+  readonly proofFor: Access['proofFor'] = (contract) => {
     const { token } = this
     if (token !== this.#prover.token) this.#prover = { token, prove: createEpochProver(token) }
-    return this.#prover.prove(contract, this.#epochToSign(mayExpire))
+    return this.#prover.prove(contract, this.epochs.current)
   }
 
-  readonly proverOf = (token: string): InternalAccess['proofFor'] => {
+  readonly proverOf = (token: string): Access['proofFor'] => {
     const prove = createEpochProver(token)
-    return (contract, mayExpire = false) => prove(contract, this.#epochToSign(mayExpire))
-  }
-
-  /** Undefined for an old proof. */
-  #epochToSign(mayExpire: boolean): number | undefined {
-    const { epochs } = this
-    return this.#sendsOldProofs && !(mayExpire && epochs.isKnown) ? undefined : epochs.current
+    return (contract) => prove(contract, this.epochs.current)
   }
 
   /** Call this when old proofs have just been revoked, because callers learn of it a little later. */
@@ -81,7 +69,7 @@ export class PolicyAccess implements InternalAccess {
 
   #hasExpired(epoch: number | undefined): boolean {
     if (epoch !== undefined) return epoch < this.epochs.oldest
-    return !this.#sendsOldProofs && this.#options.clock.monotonic() >= this.#oldProofsUntilMs
+    return !this.#acceptsOldProofs && this.#options.clock.monotonic() >= this.#oldProofsUntilMs
   }
 
   readonly explainProof = (proof: string): string | undefined => {
@@ -89,7 +77,7 @@ export class PolicyAccess implements InternalAccess {
     if (parsed === undefined || !this.verifier.callerOfId(parsed.id)) return undefined
     if (!this.#hasExpired(parsed.epoch)) return undefined
     return parsed.epoch === undefined
-      ? `${oldProofRefusal}; upgrade the caller, or run settee access restore-old-proofs`
+      ? 'proofs that do not expire are turned off; check that the caller reaches the control plane, or upgrade it'
       : "the caller's proof has expired; check that the caller reaches the control plane"
   }
 
@@ -108,11 +96,12 @@ export class PolicyAccess implements InternalAccess {
       this.verifier.setKeys(credentials.keys)
       this.#revoked = new Set(credentials.revoked)
       this.#services = new Set(credentials.keys.map(({ service }) => service))
-      const sendsOldProofs = !this.#revoked.has(oldProofsCredential)
-      const isChange = this.policy.credentials.stamp > 0 && this.#sendsOldProofs && !sendsOldProofs
+      const acceptsOldProofs = !this.#revoked.has(oldProofsCredential)
+      const isChange =
+        this.policy.credentials.keys.length > 0 && this.#acceptsOldProofs && !acceptsOldProofs
       // The control plane passes through this change again whenever it reads its journal.
       if (isChange && this.#options.idOfTokenHash === undefined) this.acceptOldProofsBriefly()
-      this.#sendsOldProofs = sendsOldProofs
+      this.#acceptsOldProofs = acceptsOldProofs
     }
     this.policy = policy
     // A copy, because a listener may add another.

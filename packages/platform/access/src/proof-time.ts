@@ -22,8 +22,6 @@ export interface Epochs {
   readonly current: number
   /** The first epoch that it accepts. */
   readonly oldest: number
-  /** False if `current` comes from this machine's wall clock, for want of anything else. */
-  readonly isKnown: boolean
 }
 
 interface Period {
@@ -41,10 +39,6 @@ export class ProofTime implements Epochs {
 
   constructor(clock: Clock) {
     this.#clock = clock
-  }
-
-  get isKnown(): boolean {
-    return this.#offsetMs !== undefined
   }
 
   get current(): number {

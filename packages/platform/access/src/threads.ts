@@ -36,11 +36,11 @@ export class AccessFeed {
     const {
       policy,
       token,
-      time: { current, oldest, isKnown },
+      time: { current, oldest },
       permissions: { unknownReason },
     } = this.#access
     const sent = this.#sent
-    const epochs = { current, oldest, isKnown }
+    const epochs = { current, oldest }
     const isSame =
       sent?.policy === policy &&
       sent.unknownReason === unknownReason &&

@@ -3,7 +3,7 @@
  *
  *     token       settee_svc1_SEED       SEED: the 32 bytes of an Ed25519 private key, in base64url
  *     proof       2.ID.EPOCH.SIGNATURE   ID: of the token; it signs the epoch and the contract's name
- *     old proof   1.ID.SIGNATURE         the only form that release 0.2.0 reads; it never expires
+ *     old proof   1.ID.SIGNATURE         it never expires; see `oldProofsCredential`
  */
 import {
   createPrivateKey,
@@ -18,11 +18,13 @@ import {
   isServiceToken,
   remember,
   serviceTokenPrefix,
+  systemClock,
   type Caller,
   type Clock,
 } from '@settee/kit/internal'
 import type { PublicToken } from './core/policy.ts'
 import { maxNameLength } from './core/rule-file.ts'
+import { ProofTime } from './proof-time.ts'
 
 /** The PKCS #8 encoding of an Ed25519 key, up to its seed (RFC 8410). */
 const privateKeyHeader = Buffer.from('302e020100300506032b657004220420', 'hex')
@@ -31,9 +33,6 @@ const maxCachedProofs = 20_000
 /** The signature checks that may fail in a second, for one token and in total. */
 const maxFailuresPerToken = 50
 const maxFailures = 500
-
-/** Part of the message with which a provider refuses an old proof. */
-export const oldProofRefusal = 'proofs that do not expire are turned off'
 
 export function generateToken(): string {
   return serviceTokenPrefix + randomBytes(32).toString('base64url')
@@ -61,32 +60,41 @@ function signedBytesOf(contract: string, epoch: number | undefined): Buffer {
   return Buffer.from(`settee-caller ${form} ${contract}`)
 }
 
-/** Makes a proof for an epoch, or without one an old proof. Undefined without a service token. */
-export type Prove = (contract: string, epoch?: number) => string | undefined
-
-/** Returns a function that makes the old proofs of this token, which need not be a service token. */
-export function createProver(token: string): (contract: string) => string | undefined {
-  const prove = createEpochProver(token)
-  return (contract) => prove(contract)
+function isWellFormed(token: string): boolean {
+  return isServiceToken(token) && /^[\w-]{43}$/.test(token.slice(serviceTokenPrefix.length))
 }
 
-/** Like {@link createProver}, for both forms of proofs. */
-export function createEpochProver(token: string): Prove {
-  if (!isServiceToken(token) || !/^[\w-]{43}$/.test(token.slice(serviceTokenPrefix.length)))
-    return () => undefined
+/**
+ * Signs a challenge that is new for each connection, so the signature need not expire. It has the
+ * form of an old proof. Returns undefined without a service token.
+ */
+export function signChallenge(token: string, challenge: string): string | undefined {
+  if (!isWellFormed(token)) return undefined
+  const signature = sign(null, signedBytesOf(challenge, undefined), privateKeyOf(token))
+  return `1.${describeToken(token).id}.${signature.toString('base64url')}`
+}
+
+/** For a process without the control plane's time: makes proofs by this machine's clock. */
+export function createProver(token: string): (contract: string) => string | undefined {
+  const [prove, time] = [createEpochProver(token), new ProofTime(systemClock)]
+  return (contract) => prove(contract, time.current)
+}
+
+/** The returned function makes the proofs of this token, or undefined if it is no service token. */
+export function createEpochProver(
+  token: string,
+): (contract: string, epoch: number) => string | undefined {
+  if (!isWellFormed(token)) return () => undefined
   const [key, { id }] = [privateKeyOf(token), describeToken(token)]
-  const oldProofs = new Map<string, string>()
-  const latest = { epoch: -1, proofs: new Map<string, string>() }
+  const proofs = new Map<string, string>()
+  let cachedEpoch = -1
   return (contract, epoch) => {
-    if (epoch !== undefined && epoch !== latest.epoch) {
-      latest.epoch = epoch
-      latest.proofs.clear()
-    }
-    const proofs = epoch === undefined ? oldProofs : latest.proofs
+    if (epoch !== cachedEpoch) proofs.clear()
+    cachedEpoch = epoch
     let proof = proofs.get(contract)
     if (proof !== undefined) return proof
     const signature = sign(null, signedBytesOf(contract, epoch), key).toString('base64url')
-    proof = epoch === undefined ? `1.${id}.${signature}` : `2.${id}.${epoch}.${signature}`
+    proof = `2.${id}.${epoch}.${signature}`
     if (contract.length <= maxNameLength) remember(proofs, maxCachedProofs, contract, proof)
     return proof
   }

@@ -12,9 +12,7 @@ export const accessMessages = defineMessages(
     'incident.accessUnused':
       '规则文件 {file} 中有 {count} 个名称（如 {place} 中的 {name}）从未匹配任何对象，相应规则可能没有起到保护作用；请修正文件，如果名称无误，则运行 settee access accept-unused {file}',
     'incident.accessOldFile':
-      '规则文件 {file} 含有在保存它的版本中不起作用的拒绝项或名称。其拒绝项现已生效，但不会放行新的调用方，0.2.0 版进程可能忽略这些拒绝项；请检查文件并重新应用',
-    'incident.accessStricter':
-      '{count} 个进程（如 {application}）为 0.2.0 版，不支持拒绝项。当通配符包含被拒绝的调用方时，它们只放行拥有令牌或被调用规则点名的其他服务；请升级这些进程',
+      '规则文件 {file} 含有在保存它的版本中不起作用的拒绝项或名称。其拒绝项现已生效，但不会放行新的调用方；请检查文件并重新应用',
     'change.acceptUnused': '确认了访问规则 {name} 中未使用的名称',
     'change.set': '设置了访问规则 {name}',
     'change.delete': '删除了访问规则 {name}',

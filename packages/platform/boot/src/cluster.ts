@@ -67,6 +67,8 @@ export interface Cluster {
    * @internal
    */
   readonly isStoppedByDatabase?: boolean
+  /** @internal The number of members of the Raft group; undefined with a database. */
+  readonly memberCount?: number | undefined
   /** A random secret that all nodes share. They read it from the journal's database. */
   readonly secret: Secret
   /** The free space on the disk of the data folder, at most a few seconds old; null if unknown. */

@@ -33,6 +33,11 @@ export const bootErrors = {
     retryable: false,
     summary: 'The journal holds state of a module that does not run here.',
   },
+  SETTEE_BOOT_UPGRADE_PENDING: {
+    retryable: false,
+    summary:
+      'A feature needs a higher format version, or the version cannot rise before all nodes are upgraded.',
+  },
   SETTEE_BOOT_DISPLACED: {
     retryable: true,
     summary: 'Another instance has taken over the embedded control plane, and continues its work.',

@@ -416,6 +416,8 @@ export interface AppContext extends AddedContextMembers {
   readonly env: Readonly<Record<string, string | undefined>>
   /** This module's stream in the journal of the process. */
   readonly journal: Journal
+  /** @internal Whether no stream of the journal has a durable record. */
+  readonly isJournalEmpty?: () => boolean
   /** Returns a consistent snapshot of the streams of all modules, for a backup. */
   readonly cutJournal: () => Promise<JournalCut>
   /**

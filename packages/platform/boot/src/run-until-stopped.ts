@@ -128,7 +128,7 @@ function printReady({ context: ctx, identity, listeners }: RunningApp): void {
 
 /** Matches the codes of errors about stored state, which would recur at every restart. */
 const storedStateErrorCode =
-  /_(CLUSTER_(COMMITS_LOST|OTHER_JOURNAL|CORRUPT|NEWER_RELEASE)|JOURNAL_(FORMAT|CORRUPT)|RAFT_(STATE_LOST|WRONG_CLUSTER|DAMAGED|FORMAT)|FORGOTTEN_STATE|FORMAT_NEWER)$/
+  /_(CLUSTER_(COMMITS_LOST|OTHER_JOURNAL|CORRUPT|(NEW|OLD)ER_RELEASE)|JOURNAL_(FORMAT|CORRUPT)|RAFT_(STATE_LOST|WRONG_CLUSTER|DAMAGED|FORMAT)|FORGOTTEN_STATE|FORMAT_NEWER)$/
 
 /**
  * Returns the exit code: 2 for wrong usage or settings, 3 if the stored state needs an operator,

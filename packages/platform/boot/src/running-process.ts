@@ -342,6 +342,7 @@ export class RunningProcess implements RunningApp {
       get journal() {
         return journals.journal(name)
       },
+      isJournalEmpty: () => journals.isEmpty === true,
       cutJournal: () => journals.cut(),
       replicate: (machine, options) => this.#replicate(options?.stream ?? name, machine, options),
       settings: this.#settings,

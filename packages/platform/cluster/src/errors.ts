@@ -48,6 +48,10 @@ export const clusterErrors = {
     retryable: false,
     summary: 'Rows of the journal are changed or missing.',
   },
+  SETTEE_CLUSTER_OLDER_RELEASE: {
+    retryable: false,
+    summary: 'The leader is of a release that this one does not run beside.',
+  },
   SETTEE_CLUSTER_NEWER_RELEASE: {
     retryable: false,
     summary: 'A newer release has written data to the journal that this release cannot read.',

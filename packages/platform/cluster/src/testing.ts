@@ -39,9 +39,14 @@ export class TestCluster {
    * Starts or restarts a node. The same `index` gets the same data folder. The lease is 10 s, so
    * that a busy machine causes no takeover.
    * @param settings override the defaults, by full key.
+   * @param app replaces the cluster's application for this start, such as one of another release.
    */
-  async start(index: number, settings: Readonly<Record<string, string>> = {}): Promise<RunningApp> {
-    const ports = Object.keys(this.#app.settings).filter((key) => key.endsWith('.port'))
+  async start(
+    index: number,
+    settings: Readonly<Record<string, string>> = {},
+    app: App = this.#app,
+  ): Promise<RunningApp> {
+    const ports = Object.keys(app.settings).filter((key) => key.endsWith('.port'))
     const argv = Object.entries({
       ...Object.fromEntries(ports.map((key) => [key, '0'])),
       journal: this.url,
@@ -51,7 +56,7 @@ export class TestCluster {
       ...settings,
     }).map(([key, value]) => `--${key}=${value}`)
     await this.#nodes.get(index)?.stop()
-    const node = await this.#app.start({ argv, onFailed: (error) => this.failures.push(error) })
+    const node = await app.start({ argv, onFailed: (error) => this.failures.push(error) })
     this.#nodes.set(index, node)
     return node
   }

@@ -102,6 +102,8 @@ test('without the token, the listener refuses every message and closes the conne
   const connection = new Connection(socket, frameLength, open)
   const hello = { ...new SettingsReceiver(running.context).buildHello('{}'), token: 'guess' }
   await assert.rejects(link.request('hello', hello), /the token is wrong/)
+  const oldHello = { ...hello, token: token[1]!, release: undefined, usesUndeclared: undefined }
+  await assert.rejects(link.request('hello', oldHello), /0\.2\.0 or earlier.*upgrade through/)
   await assert.rejects(link.request('hello', { token: 7 } as never), /token must be string/)
   await assert.rejects(
     link.request('report', { traffic: noTraffic, reports: {} }),

@@ -104,6 +104,10 @@ class FileJournalGroup implements JournalGroup, JournalOwner, SharedLog {
     return streams.filter(({ isUnclaimed }) => isUnclaimed).map(({ name }) => name)
   }
 
+  get isEmpty(): boolean {
+    return this.#streams.values().every((stream) => stream.stats().durableIndex === 0)
+  }
+
   journal(stream: string): Journal {
     checkStreamName(stream)
     return this.#getOrCreateStream(stream)

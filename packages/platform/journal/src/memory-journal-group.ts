@@ -45,6 +45,10 @@ class InMemoryGroup implements MemoryJournalGroup {
     return unopenedJournals.map(([name]) => name)
   }
 
+  get isEmpty(): boolean {
+    return this.#journals.values().every((stream) => stream.stats().durableIndex === 0)
+  }
+
   journal(stream: string): MemoryJournal {
     checkStreamName(stream)
     const existingJournal = this.#journals.get(stream)

@@ -122,22 +122,16 @@ async function greet(socket: Socket, purpose: object, ...binding: string[]): Pro
   const body = JSON.stringify({ ...purpose, ...limits })
   write(socket, { body, proof: sign('dial', nonces, body, ...binding) })
   const answer = await until(() => answers[1])
+  if (typeof answer.refusal === 'string') throw new Error(answer.refusal)
   assert.equal(answer.proof, sign('accept', nonces, answer.body, null, ...binding))
 }
 
 /** Accepts connections as a node of release 0.2.0. */
-function listenAsOldNode(t: TestContext, greeting: object): Promise<string> {
+function listenAsOldNode(t: TestContext): Promise<string> {
   return listen(t, (socket) => {
-    let nonces: unknown[] | undefined
     onFrames(socket, (fields) => {
-      if (nonces === undefined) {
-        assert.deepEqual(fields.versions, [1])
-        nonces = [fields.nonce, randomUUID()]
-        write(socket, { version: 1, nonce: nonces[1] })
-      } else if (fields.proof === sign('dial', nonces, fields.body)) {
-        const body = JSON.stringify({ greeting, ...limits })
-        write(socket, { body, proof: sign('accept', nonces, body, null) })
-      } else write(socket, { refusal: 'the tokens differ' })
+      assert.equal(fields.proof, undefined)
+      write(socket, { version: 1, nonce: randomUUID() })
     })
   })
 }
@@ -161,20 +155,18 @@ async function createAdmission(t: TestContext): Promise<StrictAdmission> {
 
 const relayRefusal = { code: 'SETTEE_RAFT_REFUSED', message: /proxy between them terminates TLS/ }
 
-test('a node and a client of 0.2.0 are accepted', async (t) => {
+const oldRefusal = { message: /0\.2\.0 or earlier.*upgrade through/ }
+
+test('an unbound proof of the token is refused, from a node and from a client', async (t) => {
   const { node, address } = await startNode(t)
-  await greet(connectTls(t, address), { service: 'idle' })
-  const greeting = { ...node.greeting, id: 'a#1' }
-  await greet(connectTls(t, address), { greeting, expectedId: 'b#1' })
-  await until(() => node.isUp)
+  await assert.rejects(greet(connectTls(t, address), { service: 'idle' }), oldRefusal)
+  const purpose = { greeting: { ...node.greeting, id: 'a#1' }, expectedId: 'b#1' }
+  await assert.rejects(greet(connectTls(t, address), purpose), oldRefusal)
+  assert.deepEqual(node.events, [])
 })
 
-test('a node and a client connect to a node of 0.2.0', async (t) => {
-  const { node } = await startNode(t)
-  const address = await listenAsOldNode(t, { ...node.greeting, id: 'a#1' })
-  await dialClient(address)
-  node.transport.setPeers(new Map([['a#1', address]]))
-  await until(() => node.isUp)
+test('a client sends no unbound proof', async (t) => {
+  await assert.rejects(dialClient(await listenAsOldNode(t)), oldRefusal)
 })
 
 for (const maxVersion of ['TLSv1.3', 'TLSv1.2'] as const) {
@@ -194,9 +186,9 @@ for (const maxVersion of ['TLSv1.3', 'TLSv1.2'] as const) {
 
 const relays = [
   ['changes nothing', keep, keep],
-  ['presents the dialler as 0.2.0', removeOffer, keep],
-  ['presents the acceptor as 0.2.0', keep, removeOffer],
-  ['presents both sides as 0.2.0', removeOffer, removeOffer],
+  ['removes the dialler’s offer', removeOffer, keep],
+  ['removes the acceptor’s offer', keep, removeOffer],
+  ['removes both offers', removeOffer, removeOffer],
 ] as const
 for (const [name, toNode, toDialler] of relays) {
   test(`a relay that ${name} connects neither a node nor a client`, async (t) => {
@@ -225,9 +217,7 @@ test("the proofs are also bound with the TLS of a process's admission control", 
   await assert.rejects(dialClient(relay, options), relayRefusal)
 })
 
-test('a proxy may terminate TLS for a client of 0.2.0, and if there is no token', async (t) => {
-  const [withToken, without] = [await startNode(t), await startNode(t, { tls })]
-  const relay = await intercept(t, () => connectTls(t, withToken.address))
-  await greet(connectTls(t, relay), { service: 'idle' })
-  await dialClient(await intercept(t, () => connectTls(t, without.address)), { tls })
+test('a proxy may terminate TLS if there is no token', async (t) => {
+  const { address } = await startNode(t, { tls })
+  await dialClient(await intercept(t, () => connectTls(t, address)), { tls })
 })

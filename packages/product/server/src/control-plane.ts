@@ -27,6 +27,7 @@ import { tx } from '@settee/tx/internal/module'
 import { application } from './application/module.ts'
 import { backup } from './backup/module.ts'
 import { disk } from './disk.ts'
+import { format } from './format/module.ts'
 import { guard } from './guard-rules.ts'
 import { nacos } from './nacos-naming.ts'
 import { folderCheck, metricsOnly } from './registry-alone.ts'
@@ -41,6 +42,7 @@ export const services: readonly Module[] = [
   log,
   observeAll,
   cluster,
+  format,
   disk,
   login,
   accessServer,

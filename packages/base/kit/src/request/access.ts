@@ -92,11 +92,6 @@ export interface Access {
 
 /** What Settee's own servers ask besides. Every {@link Access} fits this type. */
 export interface InternalAccess extends Access {
-  /**
-   * @param mayExpire whether the provider is known to read proofs that expire. Other providers get
-   *   the proof of release 0.2.0, until an operator turns that off.
-   */
-  proofFor(contract: string, mayExpire?: boolean): string | undefined
   /** @param ignoresExpiry for checking a request again that is already running. */
   callerOfProof(proof: string, contract: string, ignoresExpiry?: boolean): Caller | undefined
   /**
@@ -112,7 +107,7 @@ export interface InternalAccess extends Access {
   hasToken?(service: string): boolean
   /** Why {@link Access.callerOfProof} has found nobody, if the reason is the age or form of the proof. */
   explainProof?(proof: string): string | undefined
-  /** Whether the proof is refused only because it does not expire. */
+  /** Whether the proof is refused only because it does not expire. `settee call` of 0.4.0 then retries. */
   needsExpiry?(proof: string): boolean
   /**
    * The service that has signed `challenge`. The challenge must be new for each connection, because

@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline'
 import { buffer } from 'node:stream/consumers'
 import { inspect } from 'node:util'
-import { createEpochProver, oldProofRefusal, ProofTime } from '@settee/access/internal'
+import { createProver } from '@settee/access/internal'
 import { openAdmission } from '@settee/boot/internal'
 import { cliError, print, printError, usageError, write } from '@settee/boot/internal/cli'
 import { readToken } from '@settee/boot/internal/token-files'
@@ -55,25 +55,14 @@ export async function runCall(words: readonly string[], flags: CallFlags): Promi
     token: new Secret(readVariable('SETTEE_TOKEN') ?? ''),
     'token-file': readVariable('SETTEE_TOKEN_FILE') ?? '',
   })
-  const [prove, time] = [createEpochProver(token.reveal()), new ProofTime(systemClock)]
-  let needsExpiry = false
-  const access = {
-    proofFor: (contract: string, mayExpire = false) =>
-      prove(contract, mayExpire || needsExpiry ? time.current : undefined),
-  }
+  const access = { proofFor: createProver(token.reveal()) }
   const settings = { admission, access, connectWaitMs, maxAttempts: 1 }
   const rpc = createRpcClient({ application: 'settee-cli', ...settings })
   try {
     const client = rpc.client(found.contract, { addresses: [address] })
     const call = client[found.key] as (request: unknown, options: CallOptions) => unknown
     const context = flags.xid === '' ? {} : { xid: flags.xid }
-    const send = () => runWithContext(context, () => printResults(method, call(request, options)))
-    // The command has no control plane to tell it which proofs the provider accepts.
-    await send().catch((error: unknown) => {
-      needsExpiry = asksForExpiry(error)
-      if (needsExpiry && !streamsRequest) return send()
-      throw error
-    })
+    await runWithContext(context, () => printResults(method, call(request, options)))
   } catch (error) {
     throw input.error ?? explainFailure(error, found)
   } finally {
@@ -181,14 +170,4 @@ function describeException(exception: JavaException, depth: number): string {
     ...javaStack.slice(0, maxStackFrames).map((frame) => `at ${frame}`),
     ...(hasCause ? [`caused by ${describeException(cause, depth + 1)}`] : []),
   ].join('\n')
-}
-
-function asksForExpiry(error: unknown): boolean {
-  if (!isSetteeError(error, 'SETTEE_WIRE_BAD_PROOF')) return false
-  return error.details['needsExpiry'] === true || isExpiryRefusalOfOldRelease(error.message)
-}
-
-/** A provider of 0.3.0 sends no details. */
-function isExpiryRefusalOfOldRelease(message: string): boolean {
-  return message.includes(oldProofRefusal)
 }

@@ -5,7 +5,6 @@ import type { Connection } from '@settee/wire/internal'
 import { FramedTransport } from '../client/framed-transport.ts'
 import { HeldRequest } from '../client/held-request.ts'
 import {
-  chooseProof,
   UnsentCall,
   type CallContext,
   type CalledMethod,
@@ -45,7 +44,7 @@ export class BoltTransport extends FramedTransport<BoltPeer> implements Transpor
     if (template instanceof Error) return new UnsentCall(template)
     const content = request instanceof HeldRequest ? request.contentFor(template.codec) : request
     const call = new ClientCall(template, content, timeoutMs, context, method)
-    call.proof = chooseProof(method, provider.parameters)
+    call.proof = method.proof
     if (method.method.isOneway) {
       health.onSend(false)
       this.peer!.sendOneway(call)

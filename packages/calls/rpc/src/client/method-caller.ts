@@ -24,7 +24,6 @@ import {
   type Contract,
   type Counter,
   type Guard,
-  type InternalAccess,
   type Meter,
   type Random,
   type SetteeError,
@@ -145,10 +144,6 @@ export class MethodCaller implements CalledMethod {
     this.#retries = countRetries(meter, qualifiedName)
     const { isIdempotent, responseSchema } = options.method
     this.#needsSlowPath = isIdempotent || responseSchema !== undefined
-  }
-
-  get expiringProof(): string | undefined {
-    return (this.#options.access as InternalAccess).proofFor(this.#accessName, true)
   }
 
   get proof(): string | undefined {

@@ -12,7 +12,6 @@ import type { Attachments } from '../attachments.ts'
 import { markFailureOfCall } from '../errors.ts'
 import type { RequestItems } from '../grpc/request-items.ts'
 import type { MethodMetrics, RpcSystem } from '../metrics.ts'
-import { expiringProofsParameter } from '../routing/attributes.ts'
 import type { ProviderHealth } from './provider-health.ts'
 
 /** One object for all calls of a client's method, so a protocol can key its templates by it. */
@@ -28,13 +27,6 @@ export interface CalledMethod {
   readonly metrics: MethodMetrics
   /** Proves to the provider that this process has its own token. It changes with the token. */
   readonly proof?: string | undefined
-  /** Takes the place of `proof` for a provider that reads it. */
-  readonly expiringProof?: string | undefined
-}
-
-/** A provider never gets both proofs, because whoever reads the old one can use it for ever. */
-export function chooseProof(called: CalledMethod, parameters: URLSearchParams): string | undefined {
-  return parameters.has(expiringProofsParameter) ? called.expiringProof : called.proof
 }
 
 /** What a protocol knows of the provider that it calls. */

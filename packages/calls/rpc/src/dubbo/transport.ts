@@ -5,7 +5,6 @@ import { wireError, type Connection } from '@settee/wire/internal'
 import { FramedTransport } from '../client/framed-transport.ts'
 import { HeldRequest } from '../client/held-request.ts'
 import {
-  chooseProof,
   UnsentCall,
   type CallContext,
   type CalledMethod,
@@ -55,7 +54,7 @@ class DubboTransport extends FramedTransport<DubboPeer> implements Transport {
       return new UnsentCall(rpcError('SETTEE_RPC_BAD_CONTRACT', message))
     }
     let method = preparedMethods.get(called)
-    const proof = chooseProof(called, provider.parameters)
+    const { proof } = called
     if (method === undefined || method.proof !== proof)
       preparedMethods.set(called, (method = prepareMethod(called, proof)))
     const { health } = this.options

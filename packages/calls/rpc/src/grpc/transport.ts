@@ -9,7 +9,7 @@ import {
 import { wireError } from '@settee/wire/internal'
 import { toTransportError, toUnsentError } from '../client/call-errors.ts'
 import { HeldRequest } from '../client/held-request.ts'
-import { chooseProof, UnsentCall, type CalledProvider } from '../client/transport.ts'
+import { UnsentCall, type CalledProvider } from '../client/transport.ts'
 import type {
   CallContext,
   CallTiming,
@@ -146,7 +146,7 @@ export class GrpcTransport implements Transport {
     const { scheme } = endpoint
     const isSofaRpc = scheme === 'tri' && isSofaRpcUrl(parameters)
     const format = chooseCalledFormat(method, { isSettee, isSofaRpc })
-    let callMetadata = writeMetadata(called, context, isSettee, chooseProof(called, parameters))
+    let callMetadata = writeMetadata(called, context, isSettee, called.proof)
     if (isSofaRpc) callMetadata = adaptMetadataToSofaRpc(callMetadata, contract)
     else if (scheme === 'tri' && !isSettee) callMetadata = adaptMetadataToDubbo(callMetadata)
     const metadata = {

@@ -31,7 +31,7 @@ export interface ProviderAttributes {
 
 export const sidecarParameter = 'settee.sidecar'
 
-/** Set by a provider that reads proofs that expire. @format */
+/** Set by every provider, so that a caller of 0.4.0 sends proofs that expire. @format */
 export const expiringProofsParameter = 'proofs'
 
 export const defaultWeight = 100

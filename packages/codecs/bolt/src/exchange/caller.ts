@@ -8,6 +8,7 @@
  *     poll    also bypasses them, may be held by the server, and is sent only once
  */
 import {
+  release,
   causesOf,
   isSetteeError,
   onNewToken,
@@ -339,7 +340,7 @@ export class Caller {
       heartbeatIdleMs: 5000,
       onClose,
     })
-    const helloCall = new CallState('call', hello, { token: token.reveal(), client })
+    const helloCall = new CallState('call', hello, { token: token.reveal(), client, release })
     helloCall.resolve = ({ greeting = '' }: { readonly greeting?: string }) => {
       this.#options.onGreeting?.(greeting)
       if (this.#isUnreachable)

@@ -27,11 +27,3 @@ test('the details identify a refusal in any wording, and an old client ignores t
   assert.ok(isUnknownRequest(protocol.errorOf(transmit(refusal, refusal, sent))))
   assert.deepEqual(transmit(refusal, oldRefusal, sent), { code, message: 'reworded' })
 })
-
-test('the refusal of an old server is identified by its text', () => {
-  const errorOf = (message: string) =>
-    protocol.errorOf(transmit(oldRefusal, refusal, { code, message }))
-  assert.ok(isUnknownRequest(errorOf('the request ask is unknown to this server')))
-  assert.ok(isUnknownRequest(errorOf('ask is unknown here')))
-  assert.ok(!isUnknownRequest(errorOf('the id "is unknown to this server" is taken')))
-})

@@ -4,7 +4,7 @@
  * its response is lost.
  *
  *     Caller                                        server
- *       | hello: token, client  ------------------->  |  closes the former connection of that client
+ *       | hello: token, client, release  ---------->  |  closes the former connection of that client
  *       | request  -------------------------------->  |
  *       | <---------  response, or code and message   |
  */
@@ -18,7 +18,6 @@ import type { ContentCodec } from '../content-codec.ts'
 import { createRequestTemplate, createResponseTemplate } from '../template.ts'
 import type { RequestTemplate, ResponseTemplate } from '../template.ts'
 import { accessDeniedCode } from './access.ts'
-import { detailsOfOldRefusal } from './old-releases.ts'
 
 /** One kind of request, with its response. */
 export interface Exchange<Request = never, Response = unknown> {
@@ -78,16 +77,26 @@ export interface Refusal {
 
 const reader = new ByteReader()
 
-/** The response to a hello. It has no bytes without a greeting, which release 0.2.0 ignores. */
+/** The response to a hello. It has no bytes without a greeting. */
 const helloResponse: Field<{ readonly greeting?: string | undefined }> = {
   write: (writer, value) => value?.greeting && text.write(writer, value.greeting),
   read: () => (reader.remaining === 0 ? {} : { greeting: text.read(reader) }),
 }
 
-/** The first call on a connection. */
-export const hello = exchange('hello', struct({ token: text, client: text }), helloResponse)
+/** Release 0.4.0 neither sends nor reads it. */
+const clientRelease: Field<string | undefined> = {
+  write: (writer, value) => value && text.write(writer, value),
+  read: () => (reader.remaining === 0 ? undefined : text.read(reader)),
+}
 
-/** Empty details have no bytes. Releases up to 0.3.0 neither send nor read this field. */
+/** The first call on a connection. */
+export const hello = exchange(
+  'hello',
+  struct({ token: text, client: text, release: clientRelease }),
+  helloResponse,
+)
+
+/** Empty details have no bytes. */
 const refusalDetails: Field<Details | undefined> = {
   write(writer, details = {}) {
     if (Object.keys(details).length > 0) text.write(writer, JSON.stringify(details))
@@ -112,7 +121,7 @@ export function defineProtocol<ExchangeMap extends Exchanges, Prefix extends str
   return {
     ...rest,
     error,
-    errorOf({ code, message, details = detailsOfOldRefusal(message) }) {
+    errorOf({ code, message, details = {} }) {
       if (code === accessDeniedCode) return new SetteeError(code, false, message, { status: 403 })
       return Object.hasOwn(errors, code)
         ? create(code, message, { details })

@@ -2,7 +2,7 @@
  * The server of an exchange protocol. It serves nothing until the client has sent a hello with the
  * token.
  */
-import { isSetteeError, messageOf } from '@settee/kit/internal'
+import { findReleaseRefusal, isSetteeError, messageOf } from '@settee/kit/internal'
 import type {
   Access,
   Caller,
@@ -178,12 +178,15 @@ class ClientConnection {
       throw this.#createRefusal('hello must be the first request, and must be sent only once')
     if (isFirstRequest) return hello
     if (Object.hasOwn(exchanges, name)) return exchanges[name]!
-    // Clients up to 0.3.0 match this text.
     const message = `the request ${name} is unknown to this server`
     throw this.#server.protocol.error('REFUSED', message, { isUnknownRequest: true })
   }
 
-  #handleHello(request: { readonly token: string; readonly client: string }): object {
+  #handleHello(request: {
+    readonly token: string
+    readonly client: string
+    readonly release?: string
+  }): object {
     const { ctx, clients, welcome } = this.#server
     const authentication = authenticate(ctx, this.peer.connection.socket, request.token)
     if (authentication === undefined) {
@@ -195,6 +198,8 @@ class ClientConnection {
         'the token is wrong; set SETTEE_TOKEN to that of the control plane, or to a token of this service that is not revoked',
       )
     }
+    const releaseRefusal = findReleaseRefusal('this client', request.release ?? '')
+    if (releaseRefusal !== undefined) throw this.#createRefusal(releaseRefusal)
     const { caller } = authentication
     const client = sessionIdOf(request.client, authentication)
     if (!clientIdPattern.test(client)) {

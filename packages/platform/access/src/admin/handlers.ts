@@ -1,23 +1,22 @@
 /** The handlers of the admin API. */
 import type { AdminHandlers, ApiCall, AppContext } from '@settee/boot/internal'
 import { differenceOf, type KeyChange } from '@settee/boot/internal/api'
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import type { accessApi, FileRow, TokenRow } from '../api.ts'
 import { draftRules } from '../core/draft.ts'
 import { oldProofsCredential } from '../core/policy.ts'
 import { findProblems, listRules, pathOf, type RuleFile } from '../core/rule-file.ts'
-import { findNewFeature, isOutdated } from '../core/spellings.ts'
+import { isOutdated } from '../core/spellings.ts'
 import { settleNames, type Change, type StoredFile, type StoredToken } from '../core/state.ts'
 import { accessError } from '../errors.ts'
 import { describeToken, generateToken, hashToken } from '../tokens.ts'
 import { checkAttempt } from './check.ts'
 import { toUnusedRows } from './incidents.ts'
 import { warnOfChange, warnOfUnsupported, type WarningSources } from './warnings.ts'
-import { createOldProofHandlers } from './old-proofs.ts'
 
 interface Components extends WarningSources {
   readonly ctx: AppContext
   readonly commit: (change: Change) => Promise<void>
+  readonly revokeOldProofs: () => Promise<void>
 }
 type Handlers = AdminHandlers<typeof accessApi.methods>
 
@@ -25,14 +24,12 @@ export function createHandlers(components: Components): Handlers {
   const { ctx, state, access, reports, audit, commit } = components
   const instances = () => ({
     version: state.policy.rules.version,
-    acceptsOldProofs: !state.certificates.has(oldProofsCredential),
     instances: reports.listInstances(),
   })
   const findFile = (name: string): StoredFile =>
     state.files.get(name) ?? refuseUnknown(`there is no rule file "${name}"`)
   return {
     ...createCredentialHandlers(components),
-    ...createOldProofHandlers(components),
     timeline: () => [],
     list: () => [...state.files.keys()].toSorted().map((name) => toFileRow(findFile(name))),
     show: ({ name }) => ({ ...toFileRow(findFile(name)), values: findFile(name).rules }),
@@ -90,7 +87,7 @@ export function createHandlers(components: Components): Handlers {
   }
 }
 
-function createCredentialHandlers({ ctx, state, reports, commit }: Components) {
+function createCredentialHandlers({ ctx, state, reports, commit, revokeOldProofs }: Components) {
   const listTokens = async (tokens: Iterable<StoredToken>): Promise<readonly TokenRow[]> => {
     const others = await countOtherUsers(ctx)
     const users = Map.groupBy(reports.listInstances(), ({ credential }) => credential)
@@ -114,6 +111,8 @@ function createCredentialHandlers({ ctx, state, reports, commit }: Components) {
       const token = generateToken()
       const { id, publicKey } = describeToken(token)
       const tokenHash = hashToken(token)
+      // Without a valid token, no process sends a proof yet.
+      if (state.policy.credentials.keys.length === 0) await revokeOldProofs()
       await commit({ kind: 'addToken', token: { id, service, publicKey, tokenHash } })
       const undo = { method: 'revokeToken', request: { id } }
       describe({ message: `created the token ${id} for the service "${service}"`, undo })
@@ -172,14 +171,15 @@ async function changeFile(
   { describe }: ApiCall,
 ) {
   const [{ state, commit }, { name }] = [components, request]
-  const { version = 0, rules: before = null } = state.files.get(name) ?? {}
-  const feature = findNewFeature(rules ?? {})
-  const kind = feature === undefined ? 'setFile' : 'setFileOfFormat2'
+  const stored = state.files.get(name)
+  const { version = 0, rules: before = null } = stored ?? {}
+  const kind = 'setFileOfFormat2'
   const change = { kind, name, rules, ifVersion: request.ifVersion ?? version } as const
   const refusal = state.findRefusal(change)
   if (refusal !== undefined) throw accessError('SETTEE_ACCESS_REFUSED', refusal)
   const changes = [...compareFiles(before, rules)]
-  if (feature !== undefined) changes.push(...checkFormat(components, name, feature, changes))
+  if (rules !== null && stored !== undefined && isOutdated(stored))
+    changes.push({ key: 'format', before: 'of release 0.2.0', after: 'current' })
   const file = { name, rules: rules ?? {}, format: 2 } as const
   const warnings = changes.length === 0 ? [] : warnOfChange(components, file)
   if (request.dryRun || changes.length === 0) return { version, changes, warnings }
@@ -194,26 +194,6 @@ async function changeFile(
         : { method: 'set', request: { name, values: before, ifVersion } },
   })
   return { version: ifVersion, changes, warnings }
-}
-
-/**
- * For a file that needs format 2. Returns the change of its format, if it is stored with format 1.
- * @throws SETTEE_ACCESS_REFUSED if it changes while a node could not read it.
- */
-function checkFormat(
-  { ctx, state }: Components,
-  name: string,
-  feature: string,
-  changes: readonly KeyChange[],
-): readonly KeyChange[] {
-  const oldNode = describeEarlierNode(ctx.cluster?.peers)
-  if (oldNode !== undefined && changes.length > 0) {
-    const message = `release 0.2.0 would not enforce ${feature}, and ${oldNode}`
-    throw accessError('SETTEE_ACCESS_REFUSED', message)
-  }
-  const stored = state.files.get(name)
-  if (oldNode !== undefined || stored === undefined || !isOutdated(stored)) return []
-  return [{ key: 'format', before: 'of release 0.2.0', after: 'current' }]
 }
 
 function compareFiles(before: RuleFile | null, after: RuleFile | null): readonly KeyChange[] {

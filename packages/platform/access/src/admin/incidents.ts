@@ -7,7 +7,7 @@ import { findNewFeature } from '../core/spellings.ts'
 import { refusalWindowMs } from '../core/traffic.ts'
 import type { RuleName } from '../core/unused-names.ts'
 import type { Reports } from '../server/reports.ts'
-import { describeStricter, type WarningSources } from './warnings.ts'
+import type { WarningSources } from './warnings.ts'
 
 const maxRefusalIncidents = 20
 /** After it has become the leader, a node waits so long for the traffic of rules that it has inherited. */
@@ -71,23 +71,15 @@ function findUnusedIncidents(
   })
 }
 
-/** Files that release 0.2.0 has stored with another meaning, and processes of that release. */
-function findFormatIncidents({ state, reports }: WarningSources): Omit<Incident, 'module'>[] {
-  if (state.policy.rules.fullFiles === undefined) return []
-  const files = [...state.files.values()]
-  const incidents = files.flatMap(({ name: file, rules, format, changedAt: since }) => {
+/** Files that release 0.2.0 has stored with another meaning. */
+function findFormatIncidents({ state }: WarningSources): Omit<Incident, 'module'>[] {
+  return [...state.files.values()].flatMap(({ name: file, rules, format, changedAt: since }) => {
     const feature = format === undefined ? findNewFeature(rules) : undefined
     if (feature === undefined || rules.mode === 'monitor') return []
-    const message = `access/${file} has ${feature}, which had no effect in the release that stored it. Its denials now apply, but it admits nobody new, and processes of release 0.2.0 may ignore them. Check the file and apply it again`
+    const message = `access/${file} has ${feature}, which had no effect in the release that stored it. Its denials now apply, but it admits nobody new. Check the file and apply it again`
     const id = `accessOldFile ${file}`
     return { id, kind: 'accessOldFile', message, values: { file }, since, page }
   })
-  const applications = state.isReducedStricter ? reports.listReducedInstances() : []
-  if (applications.length === 0) return incidents
-  const [kind, message] = ['accessStricter', describeStricter(applications)]
-  const values = { count: applications.length, application: applications[0]! }
-  const since = Math.max(...files.map(({ changedAt }) => changedAt))
-  return [...incidents, { id: kind, kind, message, values, since, page }]
 }
 
 function findInstanceIncidents(reports: Reports, now: number): Omit<Incident, 'module'>[] {

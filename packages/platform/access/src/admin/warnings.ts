@@ -46,8 +46,6 @@ export function warnOfChange(sources: WarningSources, file: NamedRuleFile): stri
   const restrictsCalls = listRules(file.rules).some(({ action }) => action === 'call')
   const aheadCount = reports.listInstances().filter((one) => one.state === 'ahead').length
   const lossWarning = `${aheadCount} of the processes keep what this control plane has lost, and may ignore this change until you run settee access publish`
-  const oldProcesses = reports.listReducedInstances()
-  const isStricter = oldProcesses.length > 0 && state.reduce(files).isStricter
   return [
     ...(aheadCount > 0 ? [lossWarning] : []),
     ...warnOfUnused(sources, file, rows),
@@ -59,12 +57,7 @@ export function warnOfChange(sources: WarningSources, file: NamedRuleFile): stri
     ...refused.slice(0, 5),
     ...(refused.length > 5 ? [`refuses ${refused.length - 5} more kinds of observed traffic`] : []),
     ...(restrictsCalls ? warnOfUnsupported(reports, 'enforce the rules for calls') : []),
-    ...(restrictsCalls && isStricter ? [describeStricter(oldProcesses)] : []),
   ]
-}
-
-export function describeStricter(applications: readonly string[]): string {
-  return `${applications.length} of the processes, such as "${applications[0]}", are of release 0.2.0, which has no denials. Where a wildcard admits a denied caller, they admit only the other services that have a token or that a rule for calls names. Upgrade them`
 }
 
 function warnOfUnused(
@@ -120,6 +113,6 @@ export function warnOfUnsupported(reports: Reports, task: string): string[] {
   const names = [...new Set(unsupported.map(({ application }) => JSON.stringify(application)))]
   if (names.length === 0) return []
   return [
-    `Processes of ${names.slice(0, 10).join(', ')} are of an earlier release or lack the module access, so they do not ${task}.`,
+    `Processes of ${names.slice(0, 10).join(', ')} lack the module access, so they do not ${task}.`,
   ]
 }

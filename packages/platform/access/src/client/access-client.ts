@@ -38,8 +38,10 @@ const maxBatchRows = 400
 const pollMs = 2000
 const retryMs = 100
 const maxOffsetDriftMs = 60_000
+/** @format A control plane of 0.4.0 takes a process without these for one of 0.2.0. */
+const abilities = { readsFullFiles: true, hasExpiringProofs: true }
 const loadingReason = 'the process is loading its access rules; try again'
-/** So many reports without a response suggest a control plane of an earlier release. */
+/** So many reports without a response suggest that the control plane does not get them. */
 const silentReportCount = 3
 
 export class AccessClient implements ModuleInstance<{}> {
@@ -260,8 +262,7 @@ export class AccessClient implements ModuleInstance<{}> {
     const lost = rest.length === 0 ? [] : [{ sequence: ++this.#sequence, rows: [], overflowCount }]
     return {
       reporterId: this.#reporterId,
-      readsFullFiles: true,
-      hasExpiringProofs: true,
+      ...abilities,
       version: policy.rules.version,
       ...stampsOf(policy),
       problem: this.#problem.slice(0, maxNameLength),

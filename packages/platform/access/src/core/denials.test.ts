@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AccessAction } from '@settee/kit'
-import fc from 'fast-check'
-import { reduceRules } from './reduced-rules.ts'
-import { findProblems, type RuleFile } from './rule-file.ts'
+import { type RuleFile } from './rule-file.ts'
 import { RuleSet, type NamedRuleFile } from './rule-set.ts'
-import { findNewFeature } from './spellings.ts'
 import { AccessState, settleNames, type Change } from './state.ts'
 import { listNames } from './unused-names.ts'
 
@@ -117,57 +114,11 @@ test('a name with the habits of another product is a likely mistake, and a usual
   }
 })
 
-const record = <Value>(keys: string[], value: fc.Arbitrary<Value>) =>
-  fc.dictionary(fc.constantFrom(...keys), value)
-const entries = ['a', 'b', 'a*', '*', '*@s', 'anonymous']
-const list = fc.subarray([...entries, ...[...entries, 'ab', 'a@s'].map((one) => `!${one}`)], {
-  maxLength: 3,
-})
-const contract = fc.record(
-  { call: list, methods: record(['m', 'M*', '*', 'n(int)'], fc.record({ call: list })) },
-  { requiredKeys: ['methods'] },
-)
-const ruleFiles = fc.array(
-  fc.record({
-    mode: fc.constantFrom('enforce', 'enforce', 'monitor'),
-    contracts: record(['P', 'Pq', 'P*', '*', 'G@@Q'], contract),
-  }),
-  { maxLength: 3 },
-)
-
-test('the reduced rules refuse whom the full rules refuse, and no other known caller', () => {
-  const services = ['a', 'ab', 'b', 'c']
-  const targets = ['P', 'Pq', 'Pr', 'Q', 'R'].flatMap((resource) =>
-    ['', 'm', 'mm', 'n', 'o'].map((member) => ({ action: 'call', resource, member }) as const),
-  )
-  const property = fc.property(ruleFiles, (all) => {
-    const { files, isStricter } = reduceRules(nameFiles(all), services, 100_000)
-    for (const { rules } of files)
-      assert.deepEqual([findNewFeature(rules), findProblems(rules)], [undefined, []])
-    const [full, reduced] = [new RuleSet(nameFiles(all)), new RuleSet(files)]
-    for (const caller of [...services, 'anonymous', 'a-certificate', 'a@s', 'b@s', 'b@t']) {
-      for (const target of targets) {
-        const [isRefused, isRefusedByOld] = [full, reduced].map(
-          (rules) => rules.decide({ ...target, caller }).outcome === 'refused',
-        )
-        if (isRefused || !isStricter || [...services, 'anonymous'].includes(caller))
-          assert.equal(isRefusedByOld, isRefused, JSON.stringify([caller, target]))
-      }
-    }
-  })
-  fc.assert(property, { seed: 1, numRuns: 80 })
-})
-
-test('a new token reaches the reduced rules, and a snapshot keeps formats and settled names', () => {
+test('a snapshot keeps formats and settled names', () => {
   const [state, restored] = [new AccessState(), new AccessState()]
   const apply = (change: Change) => state.apply({ ...change, at: 5, stamp: 5 })
   const rules = { contracts: { Pay: { call: ['*', '!mail'] } }, locks: { a: { acquire: [] } } }
   apply({ kind: 'setFileOfFormat2', name: 'f', rules, ifVersion: 0 })
-  const { stamp } = state.policy.rules
-  for (const service of ['mail', 'order'])
-    apply({ kind: 'addToken', token: { id: service, service, publicKey: '', tokenHash: '' } })
-  assert.ok(state.policy.rules.stamp > stamp)
-  assert.deepEqual(state.policy.rules.files[0]!.rules.contracts, { Pay: { call: ['order'] } })
   const [{ id }] = listNames(state.files.get('f')!)
   const { policy } = state
   apply(settleNames([id, 'in no file']))
@@ -175,14 +126,16 @@ test('a new token reaches the reduced rules, and a snapshot keeps formats and se
   restored.restore(JSON.parse(JSON.stringify(state.toSnapshot())))
   assert.deepEqual([restored, state.toSnapshot().format], [state, 2])
   apply({ kind: 'setFile', name: 'f', rules: null, ifVersion: 1 })
-  assert.deepEqual([state.settledNames.size, state.toSnapshot().format], [0, 1])
+  assert.equal(state.settledNames.size, 0)
 })
 
-test('a file is refused if its reduced form would not fit into a frame', () => {
-  const create = (count: number, prefix: string, value: object) =>
-    Object.fromEntries(Array.from({ length: count }, (_, i) => [prefix + i, value]))
-  const methods = create(30, 'm'.repeat(400), { call: ['!mail'] })
-  const rules = { contracts: { ...create(100, 'c', { call: ['order'] }), '*': { methods } } }
-  const change = { kind: 'setFileOfFormat2', name: 'f', rules, ifVersion: 0 } as const
-  assert.match(new AccessState().findRefusal(change)!, /form for processes of release 0.2.0/)
+test('a stamp that release 0.4.0 gave the rules with a new token does not count as lost', () => {
+  const state = new AccessState()
+  const rules = { contracts: { Pay: { call: ['*', '!mail'] } } }
+  state.apply({ kind: 'setFileOfFormat2', name: 'f', rules, ifVersion: 0, at: 5, stamp: 5 })
+  const token = { id: 'order', service: 'order', publicKey: '', tokenHash: '' }
+  state.apply({ kind: 'addToken', token, at: 9, stamp: 9 })
+  const isLost = (rulesStamp: number) => state.findLost({ rulesStamp, credentialsStamp: 9 }).rules
+  assert.deepEqual([5, 9, 10].map(isLost), [false, false, true])
+  assert.equal(state.policy.rules.stamp, 5)
 })

@@ -14,9 +14,8 @@ export interface Policy {
     readonly stamp: number
     /** The number of changes, for operators. */
     readonly version: number
-    /** What release 0.2.0 reads. */
     readonly files: readonly NamedRuleFile[]
-    /** Set if that release would misread the files, so that `files` has a reduced form of them. */
+    /** Set in some responses and caches of releases up to 0.4.0. It then replaces `files`. */
     readonly fullFiles?: readonly NamedRuleFile[]
   }
   readonly credentials: {
@@ -32,7 +31,7 @@ export interface Policy {
 
 /** The content of the cache file. @format */
 export interface CachedPolicy extends Policy {
-  /** See {@link PolicyUpdate}. Absent if release 0.2.0 has sent the policy or written the file. */
+  /** See {@link PolicyUpdate}. Absent if release 0.2.0 has written the file. */
   readonly origin?: number | undefined
   /** How far the control plane's time was ahead of this machine's wall clock, in ms. */
   readonly timeOffsetMs?: number | undefined
@@ -47,8 +46,8 @@ export interface PublicToken {
 }
 
 /**
- * While this is among the revoked credentials, proofs that do not expire are neither sent nor
- * accepted. It is stored like a certificate's fingerprint, which release 0.2.0 can read. @format
+ * While this is among the revoked credentials, proofs that do not expire are not accepted,
+ * and processes of 0.4.0 stop sending them. It is stored like a certificate's fingerprint. @format
  */
 export const oldProofsCredential = 'old-proofs'
 
@@ -74,10 +73,10 @@ export interface PolicyUpdate extends Partial<Policy>, Stamps {
   readonly lost?: Lost
   /**
    * The stamp of the control plane's first change, or 0 before it. It tells control planes apart, and
-   * stays the same after a restore. Release 0.2.0 omits it.
+   * stays the same after a restore.
    */
   readonly origin?: number
-  /** The control plane's time, by which proofs expire. Release 0.2.0 omits it. */
+  /** The control plane's time, by which proofs expire. */
   readonly time?: number
   /** The SHA-256 hashes of the control plane's `--metrics-token`, which processes accept too. */
   readonly metricsTokenHashes?: readonly string[]

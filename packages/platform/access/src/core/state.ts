@@ -2,10 +2,8 @@
 import { refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
 import { emptyPolicy, updateFor, type Lost, type Policy, type PolicyUpdate } from './policy.ts'
 import type { PublicToken, Stamps } from './policy.ts'
-import { reduceRules, type ReducedRules } from './reduced-rules.ts'
 import type { RuleFile } from './rule-file.ts'
 import type { NamedRuleFile } from './rule-set.ts'
-import { findNewFeature } from './spellings.ts'
 import { listNames } from './unused-names.ts'
 
 /** @format */
@@ -27,7 +25,7 @@ export type Command = { readonly at: number; readonly stamp: number } & Change
 
 export type Change =
   | {
-      /** Release 0.2.0 refuses the second kind, which is for files that it would misread. */
+      /** The first kind has the meaning of release 0.2.0, if that differs; see `findNewFeature`. */
       readonly kind: 'setFile' | 'setFileOfFormat2'
       readonly name: string
       /** Null deletes the file. */
@@ -43,10 +41,7 @@ export type Change =
 
 type FileChange = Extract<Change, { readonly name: string }>
 
-/**
- * The record that adds to `settledNames`. To release 0.2.0 it is a change at a wrong version, which
- * has no effect, so it can be written while such a node runs.
- */
+/** The record that adds to `settledNames`. @format */
 export function settleNames(ids: readonly string[]): Change {
   return { kind: 'setFile', name: '', rules: null, ifVersion: -1, settled: ids }
 }
@@ -61,15 +56,12 @@ const kinds: Record<Change['kind'], true> = {
   publish: true,
 }
 
-/** A snapshot has format 1 unless a file has format 2. */
 const snapshotFormat = 2
 /** With these limits, the whole policy fits into one frame of the connection for settings. */
 export const limits = {
   maxFiles: 1000,
   /** The length of all rule files as JSON, in UTF-16 code units. */
   maxRulesLength: 500_000,
-  /** The same for their reduced form, which repeats the methods of a prefix for each contract. */
-  maxReducedLength: 1_000_000,
   maxTokens: 5000,
   /** Beyond it the oldest are forgotten. An unknown token is refused like a revoked one. */
   maxRevokedTokens: 5000,
@@ -91,8 +83,6 @@ export class AccessState {
 
   /** The ids of the names in rules that have matched something, or that an operator has accepted. */
   settledNames = new Set<string>()
-  /** Whether processes of release 0.2.0 refuse callers that the rules admit. */
-  isReducedStricter = false
 
   /** See `PolicyUpdate`. */
   origin = 0
@@ -123,7 +113,7 @@ export class AccessState {
     return undefined
   }
 
-  #findFileRefusal({ kind, name, rules, ifVersion }: FileChange): string | undefined {
+  #findFileRefusal({ name, rules, ifVersion }: FileChange): string | undefined {
     const version = this.files.get(name)?.version ?? 0
     if (version !== ifVersion)
       return `the rule file "${name}" is at version ${version}, not ${ifVersion}; check its changes, and try again`
@@ -133,11 +123,7 @@ export class AccessState {
     const { length } = JSON.stringify([rules, ...others.map((file) => file.rules)])
     if (length > limits.maxRulesLength)
       return `all rule files would have ${length} characters as JSON, and ${limits.maxRulesLength} are the limit; use prefixes such as order*`
-    // A node of release 0.2.0 must come to the same result for the records that it reads.
-    if (kind === 'setFile' && !this.#hasFormat2) return undefined
-    const { files } = this.reduce([...others, { name, rules, format: 2 }])
-    if (JSON.stringify(files).length <= limits.maxReducedLength) return undefined
-    return `the rules for calls would have more than ${limits.maxReducedLength} characters in the form for processes of release 0.2.0; have fewer contracts, or fewer rules for methods under a contract with *`
+    return undefined
   }
 
   /** @returns why the command is refused; undefined if it was applied. */
@@ -172,9 +158,8 @@ export class AccessState {
     if (command.kind === 'publish') this.#publishRules(nextStamp('rules'), rules.version)
     else this.#changeCredentials(command)
     this.#publishCredentials(nextStamp('credentials'))
-    // The reduced rules list the owners of tokens. With format 2, no node is of release 0.2.0.
-    if (command.kind === 'addToken' && this.isReducedStricter && this.#hasFormat2)
-      this.#publishRules(nextStamp('rules'), rules.version)
+    // Here releases up to 0.4.0 may have given unchanged rules a new stamp, which processes keep.
+    if (command.kind === 'addToken' && this.#hasFormat2) nextStamp('rules')
     return undefined
   }
 
@@ -186,12 +171,6 @@ export class AccessState {
   #keepSettled(ids: readonly string[]): void {
     const names = ids.length === 0 ? [] : [...this.files.values()].flatMap(listNames)
     this.settledNames = new Set(ids).intersection(new Set(names.map(({ id }) => id)))
-  }
-
-  /** The form of these files for processes of release 0.2.0. */
-  reduce(files: readonly NamedRuleFile[]): ReducedRules {
-    const services = [...this.tokens.values()].map(({ service }) => service)
-    return reduceRules(files, services, limits.maxRulesLength / 2)
   }
 
   #changeCredentials(command: Command): void {
@@ -210,15 +189,11 @@ export class AccessState {
   }
 
   #publishRules(stamp: number, version: number): void {
-    const fullFiles = [...this.files.keys()].toSorted().map((name) => {
+    const files = [...this.files.keys()].toSorted().map((name) => {
       const { rules, format } = this.files.get(name)!
       return { name, rules, ...(format && { format }) }
     })
-    const isReadable = fullFiles.every(({ rules }) => findNewFeature(rules) === undefined)
-    const reduced = isReadable ? undefined : this.reduce(fullFiles)
-    const files = reduced ? { files: reduced.files, fullFiles } : { files: fullFiles }
-    this.isReducedStricter = reduced?.isStricter ?? false
-    this.policy = { ...this.policy, rules: { stamp, version, ...files } }
+    this.policy = { ...this.policy, rules: { stamp, version, files } }
   }
 
   #publishCredentials(stamp: number): void {
@@ -233,7 +208,7 @@ export class AccessState {
 
   toSnapshot() {
     return {
-      format: this.#hasFormat2 ? snapshotFormat : 1,
+      format: snapshotFormat,
       version: this.policy.rules.version,
       rulesStamp: this.policy.rules.stamp,
       credentialsStamp: this.policy.credentials.stamp,

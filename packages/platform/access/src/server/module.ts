@@ -4,11 +4,13 @@ import {
   JsonCommands,
   lazyHandlers,
   leaderMeter,
+  readFormatVersion,
   type Module,
 } from '@settee/boot/internal'
 import type { Timer } from '@settee/kit/internal'
 import { findIncidents } from '../admin/incidents.ts'
 import { accessApi } from '../api.ts'
+import { oldProofsCredential } from '../core/policy.ts'
 import { AccessState, settleNames, type Change, type Command } from '../core/state.ts'
 import { accessError } from '../errors.ts'
 import { measureAccess, metrics } from '../metrics.ts'
@@ -44,17 +46,25 @@ export const accessServer: Module = defineModule({
       const refusal = await replica.proposeAsync(command, { reserve })
       if (refusal !== undefined) throw accessError('SETTEE_ACCESS_REFUSED', refusal)
     }
+    async function revokeOldProofs(): Promise<void> {
+      if (!state.certificates.has(oldProofsCredential))
+        await commit({ kind: 'revokeCertificate', fingerprint: oldProofsCredential })
+    }
     const audit = new RuleAudit(ctx, state, reports)
     const sources = { state, access, reports, audit }
-    let isRecording = false
-    async function recordUsedNames(): Promise<void> {
+    const recordUsedNames = skipWhileRunning(async () => {
       const ids = audit.review().unrecorded.map(({ id }) => id)
-      if (ids.length === 0 || isRecording) return
-      isRecording = true
       // The next tick tries again, and the journal reports its own problems.
-      await commit(settleNames(ids)).catch(() => {})
-      isRecording = false
-    }
+      if (ids.length > 0) await commit(settleNames(ids)).catch(() => {})
+    })
+    // Not earlier, because processes reconnect during an upgrade, and would learn of it too late.
+    const endOldProofs = skipWhileRunning(async () => {
+      if (!needsRevocation(state) || readFormatVersion(ctx) < 6) return
+      await revokeOldProofs().then(
+        () => access.acceptOldProofsBriefly(),
+        () => {},
+      )
+    })
     let timer: Timer | undefined
     let leadsSinceMs = 0
     const tick = (): void => {
@@ -62,7 +72,7 @@ export const accessServer: Module = defineModule({
       // Clients must first receive the time of a new leader.
       if (clock.monotonic() - leadsSinceMs >= changePeriodMs) access.time.receive(clock.now())
       timer = clock.after(collectEveryMs, tick)
-      recordUsedNames().catch((error: unknown) => log.warn(error))
+      Promise.all([recordUsedNames(), endOldProofs()]).catch((error: unknown) => log.warn(error))
     }
     ctx.admission.followRevocations(access)
     measureAccess(ctx.meter, access)
@@ -73,7 +83,7 @@ export const accessServer: Module = defineModule({
     })
     const { handlers } = lazyHandlers(accessApi, 'SETTEE_ACCESS_NOT_FOUND', async () => {
       const { createHandlers } = await import('../admin/handlers.ts')
-      return createHandlers({ ...sources, ctx, commit })
+      return createHandlers({ ...sources, ctx, commit, revokeOldProofs })
     })
     return {
       access,
@@ -93,6 +103,20 @@ export const accessServer: Module = defineModule({
     }
   },
 })
+
+/** Whether the site has had tokens since before 0.5.0, and still accepts proofs that do not expire. */
+function needsRevocation({ policy, certificates }: AccessState): boolean {
+  return policy.credentials.keys.length > 0 && !certificates.has(oldProofsCredential)
+}
+
+function skipWhileRunning(work: () => Promise<void>): () => Promise<void> {
+  let isRunning = false
+  return async () => {
+    if (isRunning) return
+    isRunning = true
+    await work().finally(() => (isRunning = false))
+  }
+}
 
 class AccessMachine extends JsonCommands<Command> {
   readonly state = new AccessState()

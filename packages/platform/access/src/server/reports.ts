@@ -19,13 +19,9 @@ const Report = v.object({
   /** Random, and new for each start of a process. */
   reporterId: name,
   version: count,
-  /** See `Policy.rules`. Release 0.2.0 omits it. */
-  readsFullFiles: v.optional(v.boolean()),
   rulesStamp: count,
   credentialsStamp: count,
   mergedStamp: v.optional(count),
-  /** Release 0.2.0 omits it. */
-  hasExpiringProofs: v.optional(v.boolean()),
   /** Why the process has refused the last update; empty if it has not. */
   problem: name,
   /** A batch is repeated until a response confirms its sequence number. */
@@ -127,14 +123,6 @@ export class Reports {
     }, now)
   }
 
-  /** The application of each connected process that enforces the reduced form of the rules. */
-  listReducedInstances(): readonly string[] {
-    return connectedProcessesOf(this.#ctx)
-      .filter(({ instance }) => this.#latest.has(instance))
-      .filter(({ instance }) => this.#latest.get(instance)!.readsFullFiles !== true)
-      .map(({ instance }) => instance.name)
-  }
-
   listInstances(): readonly InstanceRow[] {
     const { identity, clock } = this.#ctx
     const stamps = stampsOf(this.#access.policy)
@@ -162,7 +150,6 @@ export class Reports {
           state: stateOf(),
           version: report?.version ?? null,
           problem: report?.problem ?? '',
-          needsOldProofs: report !== undefined && report.hasExpiringProofs !== true,
         }
       })
   }

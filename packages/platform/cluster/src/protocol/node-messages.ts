@@ -21,12 +21,9 @@ import type { WriteNotice } from '../core/cadence.ts'
 import type { Checks } from '../core/fitness.ts'
 import type { Cause } from '../server/database/health.ts'
 
-/**
- * A node as it or another one names it. With its release, the leader need not refuse new features
- * until it has reached that node.
- */
+/** A node as it or another one names it. */
 export interface IntroducedNode extends ClusterNode {
-  /** Absent from nodes of earlier releases. */
+  /** Absent in a lease, and from a node that is too old to join. */
   readonly version?: string
 }
 
@@ -58,11 +55,10 @@ export interface Status extends Pick<ClusterPeer, 'version' | 'batch'> {
   readonly lag: number
   /** Why the node is not fit to lead; empty if it is fit. */
   readonly problem: string
-  /** Absent from nodes of earlier releases. */
-  readonly checks?: Checks
-  /** The problems of the node's databases. Absent from nodes of earlier releases. */
-  readonly causes?: readonly Cause[]
-  /** It counts only if the node leads. Absent with Raft, and from nodes of earlier releases. */
+  readonly checks: Checks
+  /** The problems of the node's databases. */
+  readonly causes: readonly Cause[]
+  /** It counts only if the node leads. Absent with Raft. */
   readonly writes?: WriteNotice | undefined
   /** The ids of lost nodes that an operator has removed. */
   readonly forgotten: readonly string[]

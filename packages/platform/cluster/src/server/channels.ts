@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { Cluster, ClusterNode, AppContext } from '@settee/boot/internal'
-import { messageOf, Secret } from '@settee/kit/internal'
+import { findReleaseRefusal, messageOf, Secret } from '@settee/kit/internal'
 import { parseAddress, wireError, type Origin } from '@settee/wire/internal'
 import { clusterError } from '../errors.ts'
 import { computeProof, readMessage, writeMessage, type Call } from '../protocol/node-messages.ts'
@@ -24,6 +24,8 @@ export class Channels {
   readonly #cluster: Cluster
   readonly #leaseMs: number
   readonly #unauthenticated = new Set<Socket>()
+  /** The node that was last refused for its release, so that its retries are not logged. */
+  #refusedId = ''
 
   constructor(ctx: AppContext, cluster: Cluster, { host, port, lease }: ClusterSettings) {
     this.#ctx = ctx
@@ -87,8 +89,15 @@ export class Channels {
     else this.#ctx.admission.enter(call.channel, socket, call.client)
   }
 
-  #findRefusalReason({ to, channel, client }: Call): string {
+  #findRefusalReason({ from, to, channel, client }: Call): string {
     const { self, epoch } = this.#cluster
+    // Every node since 0.4.0 states its release.
+    const releaseRefusal = findReleaseRefusal(`the node ${from.address}`, from.version ?? '0.3.0')
+    if (releaseRefusal !== undefined) {
+      if (from.id !== this.#refusedId) this.#ctx.log.warn(releaseRefusal)
+      this.#refusedId = from.id
+      return releaseRefusal
+    }
     if (to !== self.id) return 'another node has this address; see --cluster.advertise'
     if (client === undefined)
       return this.served.has(channel) ? '' : 'it does not serve this channel'

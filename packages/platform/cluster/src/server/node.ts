@@ -13,7 +13,7 @@ import type {
 import type { ClusterWithTables } from '@settee/boot/internal/tables'
 import { lockDir } from '@settee/journal/internal'
 import type { TableDatabase } from '@settee/journal/internal/tables'
-import { isSetteeError, Secret, sleep } from '@settee/kit/internal'
+import { findReleaseRefusal, isSetteeError, Secret, sleep } from '@settee/kit/internal'
 import { adviseOnTls, formatAddress, parseAddress, type Origin } from '@settee/wire/internal'
 import { Cadence } from '../core/cadence.ts'
 import type { LeaseView } from '../core/engine.ts'
@@ -81,6 +81,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   #singleCheck: SingleNodeCheck | undefined
   #leaderlessRounds = 0
   #isSteppingDown = false
+  /** Whether this node has led or reached a leader. An old node that leads later must not end it. */
+  #hasJoined = false
   #unlock: (() => Promise<void>) | undefined
 
   constructor(
@@ -161,6 +163,10 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
 
   get freeBytes(): number | null {
     return this.fitness.freeBytes
+  }
+
+  get memberCount(): number | undefined {
+    return this.raft?.describe().members.length
   }
 
   get database(): string {
@@ -395,7 +401,13 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   }
 
   /** Lets a node learn of a new leader even if it cannot reach the database. */
-  onStatus({ id, address }: ClusterNode, { epoch, writes }: Status): void {
+  onStatus({ id, address }: ClusterNode, { epoch, writes, version }: Status): void {
+    if (epoch > 0 && !this.#hasJoined) {
+      this.#hasJoined = true
+      const refusal = findReleaseRefusal(`the leader ${address}`, version)
+      if (refusal !== undefined)
+        return this.journals.end(clusterError('SETTEE_CLUSTER_OLDER_RELEASE', refusal))
+    }
     const isFromLeader = epoch > 0 && id === this.#leaseHolder.id
     if (isFromLeader && writes && this.cadence?.onNotice(writes)) this.journals.wake()
     if (epoch <= this.#leaseHolder.epoch) return
@@ -444,6 +456,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
 
   #onLead(): void {
     this.#options.ctx.log.info(`this node leads, in epoch ${this.epoch}`)
+    this.#hasJoined = true
     this.#singleCheck?.onLead()
     this.#singleCheck = undefined
     this.#options.onLead()

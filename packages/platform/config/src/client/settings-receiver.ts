@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import type { AppContext, SettingTexts, Traffic } from '@settee/boot/internal'
 import type { Lineage, SettingsHooks, SettingsUpdate } from '@settee/boot/internal'
-import { describeError } from '@settee/kit/internal'
+import { release, describeError } from '@settee/kit/internal'
 import { addTraffic, noTraffic } from '../core/traffic.ts'
 import type { MessageHandlers, Request, Response, State } from '../protocol/messages.ts'
 
@@ -57,6 +57,7 @@ export class SettingsReceiver implements MessageHandlers {
       has: { version, at },
       traffic: this.traffic,
       usesUndeclared: this.#ctx.modules.some(({ instance }) => 'onSettingsApplied' in instance),
+      release,
     }
   }
 

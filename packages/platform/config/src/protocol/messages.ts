@@ -62,6 +62,8 @@ export const messages = {
       traffic: Traffic,
       /** Set by a runtime, whose application reads the keys that nothing declares. */
       usesUndeclared: v.optional(v.boolean()),
+      /** The client's release of Settee. Release 0.4.0 omits it. */
+      release: v.optional(name),
     }),
     /** With `isDenied`, access rules forbid the settings, and the connection carries only reports. */
     response: v.object({

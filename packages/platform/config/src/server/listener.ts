@@ -4,7 +4,7 @@
  */
 import { frameLength } from '@settee/bolt/internal'
 import type { Instance } from '@settee/boot/internal'
-import type { Timer } from '@settee/kit/internal'
+import { findReleaseRefusal, type Timer } from '@settee/kit/internal'
 import {
   authenticate,
   isLoopback,
@@ -69,12 +69,15 @@ class ClientConnection implements MessageHandlers {
     const authentication = authenticate(ctx, this.link.peer.connection.socket, hello.token)
     if (authentication === undefined) {
       ctx.admission.countFailure('config', ip)
-      // Clients up to 0.3.0 match the start of this text.
       throw tokenRefused(
         'the token is wrong; set SETTEE_TOKEN to that of the control plane, or to a token of this service that is not revoked',
       )
     }
     if (this.#instance !== undefined) throw refused('"hello" may be sent only once per connection')
+    // Every client since 0.3.0 sends `usesUndeclared`.
+    const release = hello.release ?? (hello.usesUndeclared === undefined ? '0.2.0' : '')
+    const releaseRefusal = findReleaseRefusal('this client', release)
+    if (releaseRefusal !== undefined) throw refused(releaseRefusal)
     const { caller } = authentication
     const document = store.get(keyOf({ ...hello.identity, application: hello.identity.name }))
     const denial = checkRead(ctx.access, caller, document)

@@ -11,6 +11,7 @@
  * A client with its own token adds a `signature` to its proof; see service-identity.ts.
  */
 import {
+  findReleaseRefusal,
   isServiceToken,
   messageOf,
   printableLine,
@@ -176,6 +177,10 @@ export function dialAndGreet(dial: Dial, settings: Settings, request: DialReques
       const scope = createProofScope(opened, [nonce, challenge.nonce])
       const body = formatHello(settings, request.getPurpose())
       const signature = request.signChallenge?.(challengeOf(scope, body))
+      if (scope.binding === undefined && !settings.token.isEmpty && signature === undefined)
+        return fail(
+          refused(`${address} has no token, so ${tokenAdvice}. Or else ${describeUnbound('it')}`),
+        )
       handshake.send({ body, proof: sign(settings.token, scope, 'dial', [body]), signature })
       handshake.step = (answer) => {
         const isSignedWith = (token: Secret): boolean =>
@@ -264,6 +269,8 @@ function checkProof(greeted: Greeted, { body, proof, signature }: Fields): void 
   const token = settings.token.accepted.find(
     (one) => (!hasSignature || isServiceToken(one.reveal())) && isSignedWith(one),
   )
+  if (token?.isEmpty === false && scope.binding === undefined)
+    return greeted.refuse(describeUnbound('the caller'))
   if (token !== undefined) return admit(greeted, parseHello(body), token)
   const refuse = (): void => {
     const advice = hasSignature ? identityAdvice : tokenAdvice
@@ -310,6 +317,11 @@ function sendVerdict(greeted: Greeted, verdict: Purpose | SetteeError, token: Se
   const own = 'code' in verdict ? undefined : formatHello(settings, verdict)
   handshake.send({ body: own, error, proof: sign(token, scope, 'accept', [own, error]) })
   if (error !== undefined) channel.close()
+}
+
+/** Only releases up to 0.2.0 prove a token without binding the proof to the connection. */
+function describeUnbound(subject: string): string {
+  return findReleaseRefusal(subject, '0.2.0')!
 }
 
 export function refused(message: string): SetteeError {

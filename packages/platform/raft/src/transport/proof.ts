@@ -3,9 +3,8 @@
  * the token is never sent. A bound proof also covers the TLS session. Otherwise a service, which
  * has a valid certificate, could relay the proofs between two nodes and then impersonate them.
  *
- * Release 0.2.0 has no bound proofs, so a side offers them by a prefix of its nonce, and they are
- * used if both nonces have it. Every proof covers both nonces, also one that is not bound, so a
- * relay that removes a prefix makes the proofs invalid. A version number would lack this protection.
+ * A side that has a token says so by a prefix of its nonce. The cluster's token is accepted only in
+ * a bound proof. Every proof covers both nonces, so a relay that removes a prefix makes it invalid.
  */
 import { createHmac, randomUUID } from 'node:crypto'
 import { TLSSocket } from 'node:tls'
@@ -17,7 +16,7 @@ import type { Channel } from './network.ts'
 export interface ProofScope {
   /** The dialler's nonce and the acceptor's, as they were sent. */
   readonly nonces: readonly [unknown, unknown]
-  /** Identifies the TLS session, and is empty without TLS. Undefined if the proofs are not bound. */
+  /** Identifies the TLS session, and is empty without TLS. Undefined if a side has no token. */
   readonly binding: string | undefined
 }
 

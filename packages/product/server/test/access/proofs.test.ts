@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { InternalAccess } from '@settee/kit/internal'
-import { createProver } from '@settee/access/internal'
+import { createProver, signChallenge } from '@settee/access/internal'
 import { defineModule } from '@settee/boot'
 import { client, defineContract, method, serve } from '@settee/rpc'
 import { listenerAddressOf } from '@settee/test-support/control-plane'
@@ -27,7 +27,7 @@ async function startEarlyClient(site: AccessSite, token: string) {
   return { tx: transactions(context), warnings }
 }
 
-test('a provider that reads proofs that expire gets no other, and old ones can be turned off', async (t) => {
+test('a new site neither sends nor accepts a proof that does not expire', async (t) => {
   const site = await AccessSite.start()
   t.after(() => site.stop())
   const { token } = await site.createToken('order')
@@ -44,30 +44,21 @@ test('a provider that reads proofs that expire gets no other, and old ones can b
     return received.mock.calls.at(-1)!.arguments[0].charAt(0)
   }
   assert.equal(await findForm(), '2')
-  for (const scheme of ['bolt', 'dubbo', 'tri']) {
-    assert.equal(await findForm([`${scheme}://${address}?settee=1`]), '1')
-    assert.equal(await findForm([`${scheme}://${address}?settee=1&proofs=2`]), '2')
-  }
+  for (const scheme of ['bolt', 'dubbo', 'tri'])
+    assert.equal(await findForm([`${scheme}://${address}?settee=1`]), '2')
+  assert.equal(await findForm([address]), '2')
+  // Sidecars, gateways and health checks send this one.
+  assert.match(context.access.proofFor('shop.Bank')!, /^2\./)
 
-  await site.post('/access/old-proofs/revoke')
+  const oldProof = signChallenge(token, 'shop.Bank')!
+  for (const one of [access, site.controlPlane.context.access])
+    assert.equal(one.callerOfProof(oldProof, 'shop.Bank'), undefined)
+  assert.match(access.explainProof!(oldProof)!, /do not expire are turned off/)
   assert.deepEqual(await site.get('/access/certificates'), [])
-  await until(async () => (await findForm([address])) === '2')
-  const oldProof = createProver(token)('shop.Bank')!
-  await until(() => access.callerOfProof(oldProof, 'shop.Bank') === undefined, { timeoutMs })
-  assert.match(access.explainProof!(oldProof)!, /restore-old-proofs/)
-  assert.equal(await findForm(), '2')
 
-  const planeAccess = site.controlPlane.context.access
-  await until(() => planeAccess.callerOfProof(oldProof, 'shop.Bank') === undefined, { timeoutMs })
   const { tx, warnings } = await startEarlyClient(site, token)
   await tx.run({ name: 'first' }, () => {})
   assert.deepEqual(warnings, [])
-
-  const changes = JSON.stringify(await site.get('/system/changes'))
-  assert.match(changes, /turned off the proofs that do not expire/)
-  assert.match(changes, /restoreOldProofs/)
-  await site.post('/access/old-proofs/restore')
-  await until(() => access.callerOfProof(oldProof, 'shop.Bank'))
 })
 
 test('the coordinator tells a client that its token is unknown', async (t) => {

@@ -65,20 +65,26 @@ function findOwnToken({ token }: AppContext): string | undefined {
   return isServiceToken(token.reveal()) ? token.reveal() : undefined
 }
 
+/** Less than the time for which a proof is accepted after it has been replaced, in ms. */
+const proofCheckMs = 60_000
+
 /**
- * Also calls `listener` when old proofs are turned off, because a follower repeats the client's last
- * registration to each new leader.
+ * Also calls `listener` for each new proof, because a follower repeats the client's last
+ * registration to each new leader, which refuses a proof that has expired.
  */
-function onNewIdentity({ token, access }: AppContext, listener: () => void): () => void {
-  const findForm = () => access.proofFor(proofAudience)?.split('.', 1)[0]
-  let form = findForm()
-  const stops = [
-    onNewToken(token, listener),
-    access.onChange(() => {
-      if (form === findForm()) return
-      form = findForm()
-      listener()
-    }),
-  ]
-  return () => stops.forEach((stop) => stop())
+function onNewIdentity({ token, access, clock }: AppContext, listener: () => void): () => void {
+  const stopFollowingToken = onNewToken(token, listener)
+  let proof = access.proofFor(proofAudience)
+  if (proof === undefined) return stopFollowingToken
+  const check = (): void => {
+    timer = clock.after(proofCheckMs, check)
+    if (proof === access.proofFor(proofAudience)) return
+    proof = access.proofFor(proofAudience)
+    listener()
+  }
+  let timer = clock.after(proofCheckMs, check)
+  return () => {
+    timer.cancel()
+    stopFollowingToken()
+  }
 }

@@ -25,6 +25,7 @@ import {
 import { readTarget, TimerWheel, type AddressSource } from '@settee/wire/internal'
 import { badOption, txError } from '../errors.ts'
 import { MessageType, type GlobalStatus, type RequestMessage } from '../protocol/index.ts'
+import { releaseLine } from '../protocol/client-release.ts'
 import { asksToCarry } from '../protocol/carried.ts'
 import { asksForConstraintLocks } from '../protocol/constraint-lock.ts'
 import { searchArchive } from '../protocol/global-end.ts'
@@ -245,7 +246,7 @@ export class SeataTx implements Tx {
       version: clientVersion,
       applicationId,
       transactionServiceGroup,
-      extraData: encodeProof(options.access?.proofFor(proofAudience)) + otherLines,
+      extraData: encodeProof(options.access?.proofFor(proofAudience)) + releaseLine + otherLines,
     })
     const wheel = new TimerWheel({ clock })
     const linkOptions = {

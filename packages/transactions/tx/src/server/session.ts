@@ -4,6 +4,7 @@
  * RegTmProcessor, RegRmProcessor and ServerOnRequestProcessor.
  */
 import {
+  findReleaseRefusal,
   messageOf,
   openAccess,
   type Access,
@@ -19,6 +20,7 @@ import { answered, refused } from '../core/result.ts'
 import { findBranch } from '../core/transaction.ts'
 import type { OrphanedBranch } from '../api.ts'
 import { txError } from '../errors.ts'
+import { readClientRelease } from '../protocol/client-release.ts'
 import type { AnsweredRequest, SeataPeer } from '../protocol/peer.ts'
 import {
   BranchType,
@@ -457,7 +459,8 @@ export class Session implements Channel {
     const isUnknown = caller === 'unknown'
     const refusal = isUnknown
       ? explainUnknownCaller(this.access, message.extraData)
-      : this.#checkResources(resourceIds)
+      : (findReleaseRefusal('this client', readClientRelease(message.extraData)) ??
+        this.#checkResources(resourceIds))
     if (!isUnknown && refusal === '') this.#identify(message, caller)
     const offer = message.extraData.includes(asksForConstraintLocks) ? constraintLockOffer : ''
     respond({

@@ -102,6 +102,9 @@ export class SharedJournal implements JournalGroup, StreamLog {
   get sizeBytes(): number {
     return this.checkpoints.sizeBytes
   }
+  get isEmpty(): boolean {
+    return this.#streams.values().every((stream) => stream.durableIndex === 0)
+  }
   get isCurrent(): boolean {
     return this.state === 'open' && this.#member!.isCurrent
   }
