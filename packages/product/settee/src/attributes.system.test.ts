@@ -156,37 +156,6 @@ it('a start in a transaction keeps its attributes, and the step of a saga adds m
   assert.deepEqual([await count('customer=ada'), await count('input=fine')], [0, 1])
 })
 
-it('beside a node of 0.3.0 a start is refused, and code waits with an incident that heals', async () => {
-  await using test = await open(orchestrate(order), orchestrate(refund))
-  let node: string | undefined = 'a node is of release 0.3.0'
-  Object.assign(test.scheduler, { findEarlierNode: (minor = 3) => (minor > 3 ? node : undefined) })
-  const { start, status } = sagas(test.app.context)
-  await assert.rejects(test.start(order, undefined, { attributes: ada }), {
-    code: 'SETTEE_WORKFLOW_UNSUPPORTED',
-  })
-  await assert.rejects(start(refund, '', { attributes: ada }), { code: 'SETTEE_SAGA_UNSUPPORTED' })
-  await test.signalWithStart(order, 'a', go, 'fine', {})
-  await start(refund, 'fine', { id: 'a' })
-  await test.advance(500)
-  assert.equal(
-    (await test.incidents()).filter((one) => one.includes('attributes need 0.4.0')).length,
-    2,
-  )
-  node = undefined
-  await test.advance(10_000)
-  assert.equal(await test.find({ attributes: { event: 'fine' }, status: 'succeeded' }), 'a')
-  assert.equal((await status(refund, 'a', { waitMs: 0 })).status, 'succeeded')
-})
-
-it('a control plane that knows no search refuses the filter, and does not list everything', async () => {
-  await using test = await open()
-  const { queryHandlers } = test.scheduler.durables
-  const answer = queryHandlers.get('workflow:')!
-  queryHandlers.set('workflow:', (job, text) => answer(job, text.replace('"search"', '"unknown"')))
-  await assert.rejects(test.find({ attributes: ada }), { code: 'SETTEE_WORKFLOW_UNSUPPORTED' })
-  assert.equal(await test.find({}), '')
-})
-
 it('too many attributes stop the workflow and undo nothing, and a new run has only its own', async () => {
   let undoCount = 0
   const greedy = defineWorkflow('greedy', async (flow) => {

@@ -6,24 +6,16 @@ import type { SagaListOptions } from '@settee/saga'
 import { callName, schedulerOf } from '@settee/scheduler/internal/module'
 import * as v from 'valibot'
 import { callCommand } from '../test/support/call-command.ts'
-import {
-  createApp,
-  defineSaga,
-  isSetteeError,
-  orchestrate,
-  sagaEvent,
-  sagas,
-  transactions,
-} from './index.ts'
+import { createApp, defineSaga, orchestrate, sagaEvent, sagas, transactions } from './index.ts'
 import { testApp } from './testing.ts'
 
 const approved = sagaEvent('approved', { schema: v.string() })
 const note = sagaEvent<string>('note', { mayBeUnused: true })
-const conflict = (cause: string, formerCode = 'SETTEE_JOB_CONFLICT') => ({
+const conflict = (cause: string) => ({
   code: 'SETTEE_SAGA_CONFLICT',
   status: 409,
   retryable: false,
-  details: { cause, formerCode },
+  details: { cause },
 })
 const notFound = { code: 'SETTEE_SAGA_NOT_FOUND', status: 404, retryable: false }
 const badInput = { code: 'SETTEE_SAGA_BAD_OPTION', status: 400 }
@@ -74,7 +66,6 @@ it('errors have saga codes and HTTP statuses, and still match the codes of jobs'
   await test.result(pay, 'a')
   const late = signal(pay, 'a', approved, 'ada')
   await assert.rejects(late, conflict('ended'))
-  await assert.rejects(late, (error) => isSetteeError(error, 'SETTEE_JOB_CONFLICT'))
   for (const call of [
     () => signal(pay, 'b', approved, 'ada'),
     () => test.result(pay, 'b'),
@@ -83,7 +74,6 @@ it('errors have saga codes and HTTP statuses, and still match the codes of jobs'
     () => test.cancel(pay, 'b'),
   ]) {
     await assert.rejects(call, notFound)
-    await assert.rejects(call, (error) => isSetteeError(error, 'SETTEE_JOB_NOT_FOUND'))
   }
 })
 
@@ -101,13 +91,11 @@ it('status() has the steps and events, and answers while the clock stands still'
   assert.deepEqual(await status(pay, 'a', { waitMs: 0 }), await ending)
 })
 
-it('without queries, status() keeps its default and the new calls are refused by name', async () => {
+it('without the queries of the saga module, calls are refused by name', async () => {
   await using test = await open()
   const { pay } = test
   test.scheduler.durables.queryHandlers.clear()
   await test.begin('a')
-  const [status] = await Promise.all([test.status(pay, 'a'), test.advance(6000)])
-  assert.deepEqual(status, { status: 'running' })
   for (const [message, call] of [
     [/^status/, () => test.status(pay, 'a', { waitMs: 0 })],
     [/^list/, () => test.list(pay)],
@@ -219,7 +207,7 @@ it('what a saga cannot take after the commit is an incident, and the transaction
   await signal(pay, 'ended', approved, 'ada')
   await signal(pay, 'pivot', approved, 'timeout')
   for (let i = 0; i < 9; i++) await signal(pay, 'full', note, 'x'.repeat(30_000))
-  await assert.rejects(signal(pay, 'full', note, ''), conflict('full', 'SETTEE_JOB_FULL'))
+  await assert.rejects(signal(pay, 'full', note, ''), conflict('full'))
   await test.advance(1000)
   // As when the scheduler's history has forgotten the saga.
   assert.ok(test.scheduler.state.durables.delete(callName('saga:pay@1', 'gone')))

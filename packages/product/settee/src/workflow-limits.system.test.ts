@@ -227,21 +227,6 @@ for (const change of ['renames', 'removes']) {
   })
 }
 
-it('beside a node of 0.3.0, a limit is an incident that heals', async (t) => {
-  const limit = defineLimit('mixed', { concurrency: 1 })
-  const workflow = defineWorkflow('mixed', (flow) =>
-    flow.step('call', (step) => step.attempt, { limit }),
-  )
-  const { mock } = t.mock.method(fixture.scheduler, 'findEarlierNode', (minor?: number) =>
-    minor === 4 ? 'node b runs 0.3.0' : undefined,
-  )
-  await fixture.start(t, workflow)
-  assert.match((await fixture.problemOf(workflow)).sentence, /limit "mixed" needs 0.4.0/)
-  assert.equal(fixture.scheduler.state.claims.size, 0)
-  mock.restore()
-  assert.equal(await fixture.result(workflow), 1)
-})
-
 it('a claim that has failed is repeated', async (t) => {
   const limit = defineLimit('unreliable', { concurrency: 1 })
   const workflow = defineWorkflow('unreliable', (flow) =>

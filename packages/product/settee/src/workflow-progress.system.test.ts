@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { SetteeError } from '@settee/kit'
 import { callCommand } from '../test/support/call-command.ts'
 import { openWorkflows } from '../test/support/workflow-commands.ts'
-import { createLatch, day, id } from '../test/support/workflow-fixture.ts'
+import { day, id } from '../test/support/workflow-fixture.ts'
 import { orchestrateWith, WorkflowFixture } from '../test/support/workflow-fixture.ts'
 import { defineWorkflow, orchestrate, retryAfter } from './index.ts'
 import type { Workflow, WorkflowStep } from './index.ts'
@@ -23,9 +23,9 @@ describe('the progress of a step', () => {
       return 'progress' in status && isDeepStrictEqual(status.progress, progress)
     })
 
-  /** Starts the workflow on a worker whose saves the test can repeat, and whose old node it can add. */
-  async function startObserved(t: TestContext, workflow: Workflow<void>, refusal = '') {
-    const observed = { refusal, repeats: [] }
+  /** Starts the workflow on a worker whose saves the test can repeat. */
+  async function startObserved(t: TestContext, workflow: Workflow<void>) {
+    const observed = { repeats: [] }
     const module = orchestrateWith(workflow, ({ link }) => ({
       link: {
         read: link.read.bind(link),
@@ -34,8 +34,7 @@ describe('the progress of a step', () => {
           observed.repeats.push(() => link.append(...args))
           return link.append(...args)
         },
-        readSummary: async (token) =>
-          observed.refusal ? { summary: '', refusal } : link.readSummary(token),
+        readSummary: link.readSummary.bind(link),
       },
     }))
     await fixture.deploy(t, [module], quickStop)
@@ -224,21 +223,6 @@ describe('the progress of a step', () => {
       await fixture.advanceUntil(() => seen.length === 2)
       assert.equal(seen[1], expected)
     })
-
-  it('is refused by name while a node is older, with an incident that heals', async (t) => {
-    const latch = createLatch<string>()
-    const workflow = defineWorkflow('early', (flow) =>
-      flow.step('copy', (step) => (step.report(step.attempt), latch.run()), { maxAttempts: 1 }),
-    )
-    const observed = await startObserved(t, workflow, 'node "b" runs 0.3.0')
-    assert.match(
-      (await fixture.problemOf(workflow)).sentence,
-      /step\.report\(\) needs 0\.4\.0.*"b"/,
-    )
-    observed.refusal = ''
-    latch.release('done')
-    assert.equal(await fixture.result(workflow), 'done')
-  })
 
   it('is shown without secrets, and stops its step if it is too large', async (t) => {
     const workflow = defineWorkflow('large', (flow) =>

@@ -222,7 +222,7 @@ it('workflows share a mutex that ends whenever it is free', async () => {
   assert.deepEqual(await test.incidents(), [])
 })
 
-it('beside a node of 0.3.0 a client is refused, and flow.start waits without undoing anything', async () => {
+it('flow.start begins the next run of an ended id once', async () => {
   const starter = defineWorkflow('starter', async (flow) => {
     await flow.step('hold', () => void holdCount++, { compensate: () => void holdCount-- })
     return [await flow.start(takeOne, undefined, ada), await flow.start(takeOne, undefined, ada)]
@@ -231,17 +231,7 @@ it('beside a node of 0.3.0 a client is refused, and flow.start waits without und
   await using test = await openWorkflows(orchestrate(starter), orchestrate(takeOne))
   await test.signalWithStart(takeOne, 'ada', go, 'x', {})
   await test.result(takeOne, 'ada')
-  Object.assign(schedulerIn(test), { findEarlierNode: () => 'the node b is of release 0.3.0' })
-  for (const options of [ada, { timeoutMs: 1 }])
-    await assert.rejects(test.start(takeOne, undefined, options), {
-      code: 'SETTEE_JOB_REFUSED',
-      message: /ifEnded, timeoutMs/,
-    })
   const { id } = await test.start(starter)
-  await test.advance(1000)
-  assert.match((await test.incidents()).join(), /needs 0.4.0/)
-  Object.assign(schedulerIn(test), { findEarlierNode: () => undefined })
-  await test.jump(10_000)
   assert.deepEqual(await test.result(starter, id), [
     { id: 'ada', run: 2 },
     { id: 'ada', run: 2, isDuplicate: true },

@@ -24,7 +24,7 @@ export type WaitView = ShownBy<v.ObjectSchema<typeof waitFields, undefined>> & {
   readonly kind: 'call' | 'retry' | 'sleep' | 'event' | 'person' | 'child' | 'condition' | 'limit'
 }
 
-/** What helps to find the cause of a failure. The responses of earlier releases lack it. */
+/** What helps to find the cause of a failure. */
 export const diagnosisFields = {
   /** `errors` has the error and then its causes. Each field is empty if it is not known. */
   failure: v.optional(v.object({ step: string, errors: v.array(string), stack: string })),

@@ -122,7 +122,7 @@ function useSearches<Row>({
   ]
 }
 
-/** Returns a function that counts a group. An earlier release does not count the waiting ones. */
+/** Returns a function that counts a group. */
 function useCounts(kind: KindView, name: string, app = ''): (group: string) => number | undefined {
   const versions = (useVersions(kind).data ?? [])
     .filter((one) => matchesName(name, parseFullName(titleOf(one))))

@@ -1,5 +1,5 @@
 /** The admin API of sagas, used by the console and the command line. */
-import { countUpTo, deprecatedField, requestFields, type ShownBy } from '@settee/boot/internal/api'
+import { countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
 import {
   attributesField,
@@ -57,7 +57,6 @@ export const Drawing = v.object({
       state: string,
       position: string,
       message: string,
-      sentence: deprecatedField(string, 'message'),
       values: v.record(string, string),
       betterOrder: strings,
     }),
@@ -78,7 +77,6 @@ export const SagaView = v.object({
    * waiting for a time or an event.
    */
   status,
-  standing: deprecatedField(status, 'status'),
   why: string,
   startedAt: number,
   endedAt: instant,
@@ -125,7 +123,8 @@ const action = v.picklist(['forward', 'compensate', 'skip', 'dismiss'])
 /** An available operator action. With an empty `step` it applies to the whole saga. */
 const Offer = v.object({
   action,
-  order: deprecatedField(action, 'action'),
+  /** The same as `action`. The command line of 0.4.0 reads it. @format */
+  order: action,
   step: string,
   /**
    * The variables that the step would have written, and that have no value if the step is skipped.
@@ -158,8 +157,7 @@ export const SagaDetail = v.object({
   finalStep: string,
   /** The actions that a worker would apply now. */
   offers: v.array(Offer),
-  /** Absent in the responses of earlier releases. */
-  awaitedEvents: v.optional(v.array(AwaitedEvent)),
+  awaitedEvents: v.array(AwaitedEvent),
   /** Events and actions that the saga has not processed yet. Their kind starts with `pending.`. */
   pending: v.array(EntryView),
   entries: v.array(EntryView),
@@ -181,8 +179,6 @@ const ofStep = v.strictObject({ ...ofSaga, step: v.optional(step) })
  */
 const ActionResult = v.object({ outcome: v.picklist(['followed', 'waiting']), saga: SagaView })
 export type ActionResult = ShownBy<typeof ActionResult>
-/** @deprecated Use {@link ActionResult}. */
-export type Ordered = ActionResult
 
 export const sagaApi = defineContract('settee.Saga', {
   list: method({

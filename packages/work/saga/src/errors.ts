@@ -19,7 +19,8 @@ export const sagaErrors = {
   },
   SETTEE_SAGA_UNSUPPORTED: {
     retryable: false,
-    summary: 'The control plane is too old for this call. The message names the feature.',
+    summary:
+      'The control plane does not run the saga module, or a newer release must confirm the branch.',
   },
 } as const
 

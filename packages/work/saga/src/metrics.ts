@@ -33,7 +33,6 @@ export const metrics = defineMetrics({
     type: 'gauge',
     summary: 'Number of sagas that need an operator because of a failing step or an unused event.',
   },
-  settee_saga_troubled: { type: 'gauge', summary: 'Deprecated: use settee_saga_blocked.' },
 })
 
 export const sagaMetrics: KindMetrics = {
@@ -43,7 +42,6 @@ export const sagaMetrics: KindMetrics = {
       settee_saga_dead: dead,
       settee_saga_blocked: blocked,
       settee_saga_reported: reported,
-      settee_saga_troubled: blocked,
     }),
   bindStarted: (meter, saga) => metrics.bind(meter, 'settee_saga_started_total', { saga }),
   bindEnded: (meter, saga, outcome) =>

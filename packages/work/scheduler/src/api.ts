@@ -1,11 +1,5 @@
 /** The admin API of the scheduler, used by the console and the command line. */
-import {
-  Applied,
-  countUpTo,
-  deprecatedField,
-  requestFields,
-  type ShownBy,
-} from '@settee/boot/internal/api'
+import { Applied, countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { statuses, reasonTemplates, type WhyKind } from './statuses.ts'
@@ -15,7 +9,6 @@ export { formatTimes, statusLabels } from './statuses.ts'
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
 const [numbers, strings, instant] = [v.array(number), v.array(string), v.nullable(number)]
 const status = v.picklist(statuses)
-const statusFields = { status, standing: deprecatedField(status, 'status') }
 
 /** Set if the response lacks the firings of partitions that have not answered. */
 const missingPartitions = v.optional(numbers)
@@ -28,7 +21,6 @@ export const Why = v.object({
   values: v.record(string, v.union([string, number])),
   isPast: boolean,
   message: string,
-  sentence: deprecatedField(string, 'message'),
 })
 export type Why = ShownBy<typeof Why>
 
@@ -43,7 +35,7 @@ const timeRange = v.nullable(
  */
 export const Mark = v.object({
   id: number,
-  ...statusFields,
+  status,
   scheduledAt: number,
   startedAt: instant,
   endedAt: instant,
@@ -74,7 +66,7 @@ export type FiringView = ShownBy<typeof FiringView>
 
 export const ShardView = v.object({
   shard: number,
-  ...statusFields,
+  status,
   why: v.nullable(Why),
   retryAt: instant,
   /**
@@ -118,7 +110,7 @@ export const JobView = v.object({
   whenKind: v.picklist(['cron', 'fixedRateMs', 'fixedDelayMs', 'at', 'call']),
   when: string,
   timeZone: string,
-  ...statusFields,
+  status,
   why: v.nullable(Why),
   /**
    * `since` is when the job entered this status, and `firing` is the firing that causes the status.
@@ -158,7 +150,7 @@ export const JobList = v.object({
    */
   countedAt: number,
   count: number,
-  counts: v.array(v.object({ ...statusFields, count: number })),
+  counts: v.array(v.object({ status, count: number })),
   workerCount: number,
   upcoming: v.array(v.object({ job: string, at: number })),
   items: v.array(JobView),

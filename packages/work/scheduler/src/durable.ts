@@ -1,6 +1,4 @@
 /** Internal exports for the application side of `@settee/saga`. They are not a stable API. */
-import type { DurableApi, StoredSignal } from './protocol/durable.ts'
-
 export {
   BarrierCallTracker,
   interceptBarrier,
@@ -12,7 +10,6 @@ export {
   type ResultCodec,
   type TransactionInterceptor,
 } from '@settee/tx/internal/resource'
-export { isUnknownRequest } from '@settee/bolt/internal'
 export { checkConfirmed, jobClientOf } from './client/jobs.ts'
 export type { EnqueueTransport, SignalBranches } from './client/jobs.ts'
 export { encodeJobTrace } from './client/job-trace.ts'
@@ -35,12 +32,3 @@ export { isRefusal } from './protocol/refusals.ts'
 export { attachReport, scheduledIdOf, scheduledIdPrefix } from './protocol/reports.ts'
 export { workerOf } from './shared-worker.ts'
 export { workerHolderOf } from './worker-holder.ts'
-
-export {
-  /** @deprecated Use `endedProblem`. */
-  endedProblem as endedTrouble,
-} from './protocol/durable.ts'
-/** @deprecated Use `DurableApi`. */
-export type DurableDesk = DurableApi
-/** @deprecated Use `StoredSignal`. */
-export type Letter = StoredSignal

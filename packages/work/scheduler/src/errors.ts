@@ -63,16 +63,6 @@ export function movedError(id: string): SetteeError {
   return jobError('SETTEE_JOB_BUSY', `the id "${id}" now belongs to another partition`)
 }
 
-export function sharedIdError(
-  { job, id }: Record<'job' | 'id', string>,
-  earlierNode: string,
-): SetteeError {
-  return jobError(
-    'SETTEE_JOB_REFUSED',
-    `a job whose name differs from "${job}" only after the @ has the id "${id}"; separate ids need 0.4.0 on every node, but ${earlierNode}`,
-  )
-}
-
 export function badOption(message: string): SetteeError {
   return jobError('SETTEE_JOB_BAD_OPTION', message)
 }

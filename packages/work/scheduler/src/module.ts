@@ -6,7 +6,6 @@ import {
   type AppContext,
   type Module,
 } from '@settee/boot/internal'
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { openRowStore } from '@settee/boot/internal/tables'
 import {
   assert,
@@ -50,9 +49,6 @@ export { isRowError } from './server/eviction/failures.ts'
 export { toOpenItem, type OpenItem } from './server/open-work.ts'
 export { shareGauges } from './server/shared-gauges.ts'
 export { incidentDelayMs, shareIncidents, type Scheduler }
-
-/** @deprecated Use `incidentDelayMs`. */
-export const patienceMs: number = incidentDelayMs
 
 const settings = {
   host: { ...hostSetting, summary: 'Address on which the scheduler listens.' },
@@ -132,11 +128,10 @@ export const scheduler: Module = defineModule({
   create(ctx, config) {
     const limits = limitsOf(config)
     const partitioning = createPartitioning(ctx, (): void => listener?.disconnectClients())
-    const findEarlierNode = (minor?: number) => describeEarlierNode(ctx.cluster?.peers, minor)
     const openRows: NonNullable<SchedulerContext['openRows']> = (replica) =>
       openRowStore(ctx, replica)
     const meter = leaderMeter(ctx)
-    const engine = new Scheduler({ ...ctx, meter, findEarlierNode, openRows, partitioning }, limits)
+    const engine = new Scheduler({ ...ctx, meter, openRows, partitioning }, limits)
     // The node has one port for the clients of all its further partitions.
     const listener = engine.isSecondary
       ? undefined
@@ -163,7 +158,7 @@ export const scheduler: Module = defineModule({
       recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>
         dryRun === true ? null : rest,
       async start() {
-        await engine.partitioning?.prepare()
+        await engine.partitioning.prepare()
         await listener?.start()
         Object.assign(limits, limitsOf(config))
         subscriptions = [
@@ -172,10 +167,10 @@ export const scheduler: Module = defineModule({
         ]
         engine.start()
         monitor.start()
-        engine.partitioning?.onStarted()
+        engine.partitioning.onStarted()
       },
       async stop() {
-        engine.partitioning?.onStopping()
+        engine.partitioning.onStopping()
         for (const unsubscribe of subscriptions) unsubscribe()
         monitor.stop()
         await engine.stop()
@@ -193,12 +188,8 @@ export const scheduler: Module = defineModule({
 /**
  * Returns the scheduler of this process. The calling module must be listed after {@link scheduler}.
  */
-export function schedulerOf(
-  ctx: Pick<AppContext, 'modules'> | Pick<AppContext, 'parts'>,
-): Scheduler {
-  // `parts` is the deprecated name of `modules`.
-  const modules = 'modules' in ctx ? ctx.modules : ctx.parts
-  const instance = modules.find(({ module }) => module === scheduler)?.instance
+export function schedulerOf(ctx: Pick<AppContext, 'modules'>): Scheduler {
+  const instance = ctx.modules.find(({ module }) => module === scheduler)?.instance
   assert(
     instance !== undefined && 'engine' in instance,
     'the scheduler module must be listed before the modules that use it',

@@ -80,8 +80,3 @@ export const reasonTemplates = {
   replaced: 'a later firing replaced it',
 } as const
 export type WhyKind = keyof typeof reasonTemplates
-
-/** Returns the `status` field of a response together with its former name. */
-export function statusFields(status: Status): Record<'status' | 'standing', Status> {
-  return { status, standing: status }
-}

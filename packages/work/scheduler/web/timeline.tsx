@@ -45,8 +45,6 @@ const legendStatuses = [
   'cancelled',
 ] as const
 
-type TrackMark = Omit<Mark, 'standing'>
-
 interface TimeWindow {
   readonly now: number
   readonly spanMs: number
@@ -173,7 +171,7 @@ function Track({ view, now, spanMs }: TimeWindow & { readonly view: JobView }): 
   })
   // An overdue time has no firing yet.
   const isOverdue = nextAt !== null && nextAt < now - lateMs
-  const allMarks: readonly TrackMark[] = isOverdue
+  const allMarks: readonly Mark[] = isOverdue
     ? [
         ...view.marks,
         { id: 0, status: 'late', scheduledAt: nextAt, startedAt: null, endedAt: null },
@@ -182,9 +180,8 @@ function Track({ view, now, spanMs }: TimeWindow & { readonly view: JobView }): 
   const marks = allMarks.filter(({ scheduledAt }) => isVisible(scheduledAt))
   const [track, width] = useWidth<HTMLDivElement>()
   const msPerPx = spanMs / ((Math.max(width, 1) * nowPercent) / 100)
-  const linkOf = ({ id }: TrackMark) => (id === 0 ? jobLink(view) : firingLink({ job, id }))
-  const titleOf = ({ scheduledAt, status }: TrackMark) =>
-    `${format.time(scheduledAt, now)} ${t(status)}`
+  const linkOf = ({ id }: Mark) => (id === 0 ? jobLink(view) : firingLink({ job, id }))
+  const titleOf = ({ scheduledAt, status }: Mark) => `${format.time(scheduledAt, now)} ${t(status)}`
   const planned = [...view.times, ...marks.map((one) => one.scheduledAt).filter((at) => at > now)]
   // A firing from before the window is drawn at its left edge.
   const signs = groupMarks(
@@ -237,7 +234,7 @@ function Track({ view, now, spanMs }: TimeWindow & { readonly view: JobView }): 
 
 /** The time for which a firing has waited, and the time for which it has run. */
 function Bars(
-  props: TrackMark & {
+  props: Mark & {
     readonly now: number
     readonly positionStyle: (from: number, to: number) => CSSProperties
   },
@@ -257,7 +254,7 @@ function Bars(
 }
 
 /** Returns the newest mark with the most alarming colour. */
-function worstOf(group: readonly TrackMark[]): TrackMark {
+function worstOf(group: readonly Mark[]): Mark {
   const newestWith = (tone: string) => group.findLast(({ status }) => toneOf(status) === tone)
   return newestWith('bad') ?? newestWith('waiting') ?? group.at(-1)!
 }

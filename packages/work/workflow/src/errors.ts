@@ -52,7 +52,8 @@ export const workflowErrors = {
   },
   SETTEE_WORKFLOW_UNSUPPORTED: {
     retryable: false,
-    summary: 'The control plane is too old for workflows.',
+    summary:
+      'The control plane does not run the workflow module, or a newer release must confirm the branch.',
   },
 } as const
 

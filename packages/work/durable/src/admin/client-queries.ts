@@ -17,7 +17,7 @@ import { joinPages, listOwnPage, type OwnPage } from './list-pages.ts'
 import { hasEnded } from './list.ts'
 import { requireLive } from './lookup.ts'
 import type { Row } from './open-rows.ts'
-import { findErrorCode, requireSearchSupport } from './search.ts'
+import { findErrorCode } from './search.ts'
 import { callAll, callPartition, defineService } from './services.ts'
 
 export type CancelDecision = Responses['cancel']
@@ -189,7 +189,6 @@ async function list(
   request: ListRequest,
 ): Promise<object> {
   const { status, event, limit } = request
-  requireSearchSupport(instances.monitor, request)
   if (status !== undefined && !Object.hasOwn(answers.groupsByStatus, status))
     throw misunderstood(instances.monitor)
   if (event !== undefined && (status ?? 'running') !== 'running') return { items: [] }

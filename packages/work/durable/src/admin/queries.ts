@@ -13,7 +13,7 @@ import { joinArchiveStatuses, joinPages, listOwnPage } from './list-pages.ts'
 import type { Describe, OwnPage } from './list-pages.ts'
 import { findEnded, type ListQuery } from './list.ts'
 import { findLive } from './lookup.ts'
-import { parseAttributes, requireSearchSupport } from './search.ts'
+import { parseAttributes } from './search.ts'
 import { callAll, defineService, listOwners } from './services.ts'
 
 export interface ListRequest extends Omit<ListQuery, 'since' | 'until' | 'attributes'> {
@@ -50,7 +50,6 @@ export async function listForOperator<Request extends ListRequest, Item>(
   request: Request,
 ) {
   const { name, id, limit } = request
-  requireSearchSupport(instances.monitor, request)
   if (name !== '' && instances.monitor.jobs(name).length === 0) {
     const absences = await callAll(instances, explainAbsenceService, name)
     if (absences.every(Boolean)) throw bootError('SETTEE_HTTP_NOT_FOUND', absences[0]!)

@@ -96,9 +96,6 @@ async function dismissOwnReports(
     .list(family)
     .filter(({ id, firings }) => id === (group ?? id) && (key === '' || firings.has(key)))
     .filter(({ firings }) => run === undefined || firings.get(key) === run)
-  const earlierNode = groups.length > 0 ? scheduler.findEarlierNode(4) : undefined
-  if (earlierNode !== undefined)
-    throw kind.badOption(`reports cannot be dismissed yet: ${earlierNode}`)
   const counts = await Promise.all(
     groups.map(({ id }) => scheduler.writer.submit('dismiss', { family, key, group: id })),
   )

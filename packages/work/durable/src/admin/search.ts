@@ -6,7 +6,6 @@ import {
   type Attributes,
 } from '@settee/scheduler/internal/long-history'
 import { readAttributeFilter } from '../protocol/attributes.ts'
-import type { Searchable } from '../protocol/queries.ts'
 import type { Kind } from '../server/kind.ts'
 import type { Monitor } from '../server/monitor.ts'
 import { withHistory } from './lookup.ts'
@@ -39,22 +38,7 @@ function parsePairs(kind: Kind, text: string): object {
 
 /** Returns the headers for a start by an operator. */
 export function parseStartHeaders(monitor: Monitor, attributes: string | undefined): string {
-  const node = attributes && monitor.scheduler.findEarlierNode(4)
-  if (node) throw monitor.kind.badOption(`attributes need 0.4.0 on every node, but ${node}`)
   return withAttributes('', parseAttributes(monitor.kind, attributes))
-}
-
-/** A node of 0.3.0 that leads a partition would ignore the filter, and list all its work. */
-export function requireSearchSupport(
-  { kind, scheduler }: Monitor,
-  { attributes, errorCode }: Partial<Record<keyof Searchable, unknown>>,
-): void {
-  if ((attributes ?? errorCode) === undefined || scheduler.peers === undefined) return
-  const node = scheduler.findEarlierNode(4)
-  if (node !== undefined)
-    throw kind.badOption(
-      `a filter by attributes or error code needs 0.4.0 on every node, but ${node}`,
-    )
 }
 
 /** Work without a summary has the code only in its history, which may be evicted. */

@@ -5,13 +5,12 @@ import {
   checkOptionNames,
   checkQuietly,
   currentContext,
-  isSetteeError,
   longestTimerMs,
   numberOption,
   type SetteeError,
 } from '@settee/kit/internal'
 import { checkId, watchWaitMs } from '@settee/scheduler/internal/durable'
-import { checkCall, longHistoryOf, withAttributes } from '@settee/scheduler/internal/long-history'
+import { checkCall, withAttributes } from '@settee/scheduler/internal/long-history'
 import { buildCancellation } from '../core/cancellation.ts'
 import { isErrorCode } from '../core/error-origin.ts'
 import type { SagaEvent } from '../definition/event.ts'
@@ -68,7 +67,6 @@ export class DurableClient {
   readonly #kind: DurableKind
   readonly #outbox: Outbox
   readonly #starts: ReadonlyMap<string, true>
-  #storesAttributes = false
 
   /** @param starts has `XID NAME ID` of the instances that recent transactions have started. */
   constructor(
@@ -92,23 +90,12 @@ export class DurableClient {
     return this.#outbox.confirm(delivery)
   }
 
-  /**
-   * Adds attributes to a start. It first asks the control plane, because one of 0.3.0 would ignore
-   * them, and because a start can no longer be refused after its transaction has committed.
-   */
-  async addAttributes(call: Call, given: AttributeValues | undefined): Promise<Call> {
+  /** Adds attributes to a start. */
+  addAttributes(call: Call, given: AttributeValues | undefined): Call {
     const attributes = readStartAttributes(given, this.#badInput)
     if (attributes === undefined) return call
     const trace = withAttributes(call.trace, attributes)
     checkCall({ ...call, payload: '', trace })
-    try {
-      if (!this.#storesAttributes)
-        await longHistoryOf(this.#ctx).setAttributes({ token: 0, previous: 0, headers: '' })
-    } catch (cause) {
-      if (!isSetteeError(cause, 'SETTEE_JOB_REFUSED')) throw cause
-      throw this.#kind.error('UNSUPPORTED', cause.message, { cause })
-    }
-    this.#storesAttributes = true
     return { ...call, trace }
   }
 
@@ -227,14 +214,7 @@ export class DurableClient {
       throw this.#badInput('errorCode must be 1 to 100 letters, digits or _ . : -')
     if ((attributes ?? errorCode) === undefined)
       return this.link.query('list()', job, 'list', request)
-    try {
-      return await this.link.query('list()', job, 'search', { ...request, attributes, errorCode })
-    } catch (cause) {
-      // The options are valid, so the control plane does not know this query.
-      if (!isSetteeError(cause, 'SETTEE_JOB_REFUSED')) throw cause
-      const message = `a list by attributes or errorCode needs 0.4.0 on every node: ${cause.message}`
-      throw this.#kind.error('UNSUPPORTED', message, { cause })
-    }
+    return this.link.query('list()', job, 'search', { ...request, attributes, errorCode })
   }
 
   /** Without an event, the call is a cancellation. */

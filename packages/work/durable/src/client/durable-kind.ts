@@ -39,20 +39,17 @@ export function conflictError(
   message: string,
   cause: Refusal['cause'],
 ): SetteeError {
-  const formerCode = cause === 'full' ? 'SETTEE_JOB_FULL' : 'SETTEE_JOB_CONFLICT'
-  return kind.error('CONFLICT', message, { status: 409, details: { cause, formerCode } })
+  return kind.error('CONFLICT', message, { status: 409, details: { cause } })
 }
 
-/** Translates an error of the scheduler. `isSetteeError` still recognises it by the former code. */
+/** Translates an error of the scheduler. */
 export function translateError(kind: DurableKind, error: unknown): unknown {
   if (!isSetteeError(error)) return error
   const { code, message } = error
-  const details = { formerCode: code }
-  if (code === 'SETTEE_JOB_NOT_FOUND')
-    return kind.error('NOT_FOUND', message, { status: 404, details })
+  if (code === 'SETTEE_JOB_NOT_FOUND') return kind.error('NOT_FOUND', message, { status: 404 })
   if (code === 'SETTEE_JOB_CONFLICT') return conflictError(kind, message, 'ended')
   if (isRefusal(error, 'signalLimit')) return conflictError(kind, message, 'full')
   if (code === 'SETTEE_JOB_TOO_LARGE' || code === 'SETTEE_JOB_BAD_OPTION')
-    return kind.error('BAD_OPTION', message, { status: 400, details })
+    return kind.error('BAD_OPTION', message, { status: 400 })
   return error
 }

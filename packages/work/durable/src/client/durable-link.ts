@@ -1,12 +1,7 @@
 /** The client's requests to the control plane, by job name and id, with the errors of its kind. */
 import type { AppContext } from '@settee/boot/internal'
 import { isSetteeError, Queue, sleep, systemClock } from '@settee/kit/internal'
-import {
-  isRefusal,
-  isUnknownRequest,
-  linkOf,
-  type DurableApi,
-} from '@settee/scheduler/internal/durable'
+import { isRefusal, linkOf, type DurableApi } from '@settee/scheduler/internal/durable'
 import type { Requests, Responses } from '../protocol/queries.ts'
 import { withDeadline } from './deadline.ts'
 import { translateError, type DurableKind } from './durable-kind.ts'
@@ -55,9 +50,8 @@ export class DurableLink {
       const json = await linkOf(this.#ctx).query(job, JSON.stringify({ kind, ...request }))
       return JSON.parse(json) as Responses[Kind]
     } catch (cause) {
-      const isUnknown = isUnknownRequest(cause) || isRefusal(cause, 'noModule')
-      if (!isUnknown) return this.throwTranslated(cause)
-      const message = `${feature} needs a control plane of 0.3.0 or later with the ${this.kind.noun} module`
+      if (!isRefusal(cause, 'noModule')) return this.throwTranslated(cause)
+      const message = `${feature} needs a control plane with the ${this.kind.noun} module`
       throw this.kind.error('UNSUPPORTED', message, { cause })
     }
   }

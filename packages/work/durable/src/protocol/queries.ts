@@ -49,7 +49,7 @@ export interface Requests {
     readonly limit: number
     readonly cursor?: string | undefined
   }
-  /** A list with the filters that release 0.3.0 would ignore. */
+  /** A list with filters by attributes or error code. */
   readonly search: Requests['list'] & Searchable
   /** Asks what a signal or a cancellation would do now, and stores nothing. */
   readonly check: { readonly id: string; readonly signalId: string; readonly isCancel: boolean }

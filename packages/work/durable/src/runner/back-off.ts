@@ -1,7 +1,6 @@
 /**
  * Suspends a run that only other code can continue. The scheduler offers it to each process that
- * has not tried it. The timer is for a cause that ends without a new process, and for a control
- * plane of 0.3.0.
+ * has not tried it. The timer is for a cause that ends without a new process.
  */
 import { hash53, remember } from '@settee/kit/internal'
 import type { Checkpoint } from '@settee/scheduler/internal/durable'

@@ -36,7 +36,7 @@ function findCancelDecision(firing: Firing, signalId: string): CancelDecision | 
     .filter((one) => one.is === 'heard')
     .find((one) => one.index === index)
   const reason = sanitize(entry?.refusal ?? '')
-  return refuse('refused', `its worker refused, as every worker of 0.2.0 does (${reason})`)
+  return refuse('refused', `its worker refused (${reason})`)
 }
 
 function hasPendingCancel({ memory }: Firing, { processed }: SagaLog): boolean {

@@ -29,10 +29,10 @@ const maxPendingSignals = 50
 
 export function viewOf(firing: Firing): SagaView {
   const view = summarize(firing)
-  return { ...view, ...searchViewOf(sagaKind, rowOf(firing)), standing: view.status }
+  return { ...view, ...searchViewOf(sagaKind, rowOf(firing)) }
 }
 
-function summarize(firing: Firing): Omit<SagaView, 'standing'> {
+function summarize(firing: Firing): SagaView {
   const { name: saga, version } = splitName(firing.job)
   const baseView = { saga, version, id: firing.key, startedAt: firing.scheduledAt }
   if (hasEnded(firing))

@@ -43,8 +43,8 @@ function render({ sagas, refusals }: Checked): string {
   const uncheckedSuffix =
     refusals.length > 0 ? `; ${several(refusals.length, 'file')} not checked` : ''
   return [
-    ...findings.flatMap(({ position, severity, sentence, rule, betterOrder }) => [
-      `${position}: ${severity}: ${sentence} [${rule}]`,
+    ...findings.flatMap(({ position, severity, message, rule, betterOrder }) => [
+      `${position}: ${severity}: ${message} [${rule}]`,
       ...(betterOrder.length > 0 ? [`  a better order: ${betterOrder.join(' → ')}`] : []),
     ]),
     `${several(sagas.length, 'saga')}: ${count('error')}, ${count('warning')}${uncheckedSuffix}`,

@@ -13,7 +13,6 @@ test('a saga is printed with the labels of the console, and its actions with the
     version: '1',
     id: 'a',
     status: 'resting',
-    standing: 'resting',
     why: '',
     startedAt: 0,
     endedAt: null,

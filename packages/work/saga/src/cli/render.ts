@@ -77,7 +77,7 @@ export function renderSagas(items: readonly SagaView[]): string {
 
 export function renderSaga(detail: SagaDetail): string {
   const { saga, id, input, traceId } = detail
-  const actions = detail.offers.map(({ order: action, step, writes }) =>
+  const actions = detail.offers.map(({ action, step, writes }) =>
     oneLine(
       `settee saga ${action} ${saga} ${quoteArgument(id)} ${step && `--step ${quoteArgument(step)}`} ${writes.length > 0 ? '[--result JSON]' : ''}`,
     ),

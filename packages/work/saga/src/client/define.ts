@@ -137,19 +137,12 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
    * Creates `step.uses`, such as clients and pools, in the application that orchestrates the saga:
    * `using(fromContext((ctx) => …))`. Call it before the first step.
    */
-  using<Made>(factory: FromContext<Made>): Steps<Input, Results, Made>
-  /** @deprecated Pass `fromContext(create)`. */
-  using<Made>(create: (ctx: AppContext) => Made): Steps<Input, Results, Made>
-  using<Made>(
-    factory: FromContext<Made> | ((ctx: AppContext) => Made),
-  ): Steps<Input, Results, Made> {
+  using<Made>(factory: FromContext<Made>): Steps<Input, Results, Made> {
+    if (typeof factory?.create !== 'function')
+      throw badOption('using() needs fromContext((ctx) => …)')
     if (this.graph.states.length > 0)
       throw badOption('using() must be called before the first step')
-    return new Steps(
-      this.graph,
-      typeof factory === 'function' ? factory : factory.create,
-      this.#defaults,
-    )
+    return new Steps(this.graph, factory.create, this.#defaults)
   }
 
   /** Adds a step. Later steps see its result under its name. */

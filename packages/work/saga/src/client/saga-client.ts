@@ -11,13 +11,11 @@ import type {
   Poll,
   SignalOptions,
 } from '@settee/durable/internal/client'
-import { isSetteeError } from '@settee/kit/internal'
 import type { Enqueued } from '@settee/scheduler/internal'
 import {
   checkPayload,
   jobClientOf,
   linkOf,
-  watchWaitMs,
   type EnqueueTransport,
 } from '@settee/scheduler/internal/durable'
 import { encodePayload } from '@settee/scheduler/internal/long-history'
@@ -71,7 +69,7 @@ export class SagaClient {
     const payload = encodePayload('a payload', input)
     checkPayload(job.name, payload)
     const transport: EnqueueTransport = {
-      prepare: (call) => this.#client.addAttributes({ ...call, payload }, attributes),
+      prepare: async (call) => this.#client.addAttributes({ ...call, payload }, attributes),
       send: (call) => linkOf(this.#ctx).enqueue(call),
     }
     return jobClientOf(this.#ctx).enqueueWith(transport, job, undefined, options)
@@ -116,17 +114,9 @@ export class SagaClient {
   ): Promise<SagaStatus<Variables>> {
     const endEntries = await this.#client.waitBriefly(this.#pollOf(graph, id), options)
     if (endEntries !== undefined) return readEnd(graph, endEntries)
-    try {
-      const feature = `status() with a waitMs below ${watchWaitMs}`
-      const response = await this.#client.link.query(feature, jobNameOf(graph), 'status', { id })
-      const { entries, ...progress } = response
-      return entries === undefined ? { status: 'running', ...progress } : readEnd(graph, entries)
-    } catch (error) {
-      // An older control plane reports only the end, so only a long silence means "running".
-      const hasWaitedLong = (options.waitMs ?? watchWaitMs) >= watchWaitMs
-      if (!hasWaitedLong || !isSetteeError(error, 'SETTEE_SAGA_UNSUPPORTED')) throw error
-      return { status: 'running' }
-    }
+    const response = await this.#client.link.query('status()', jobNameOf(graph), 'status', { id })
+    const { entries, ...progress } = response
+    return entries === undefined ? { status: 'running', ...progress } : readEnd(graph, entries)
   }
 
   async list(saga: Saga, options: SagaListOptions = {}): Promise<SagaPage> {

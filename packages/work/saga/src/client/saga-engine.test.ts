@@ -31,7 +31,7 @@ function runnerOf(
     saved: [] as Checkpoint[],
     storedSignals: [] as StoredSignal[],
     isAway: false,
-    /** Like a control plane of 0.3.0. */
+    /** By default it brings nothing, so the saga polls. */
     listen: async (): Promise<LongReceipt | undefined> => undefined,
     async save(_: number, checkpoint: Checkpoint) {
       if (this.isAway) throw sagaError('SETTEE_SAGA_TIMEOUT', 'a temporary error')
@@ -114,11 +114,11 @@ it('a saga in a slow step saves nothing until a signal arrives, and then gets it
   assert.match(api.saved.at(-1)!.entries.join(), /"money":7/)
 })
 
-for (const [release, listen] of [
-  ['0.3.0', async () => undefined],
-  ['0.2.0', () => Promise.reject(new Error('unknown request'))],
+for (const [failure, listen] of [
+  ['brings nothing', async () => undefined],
+  ['fails', () => Promise.reject(new Error('lost'))],
 ] as const) {
-  it(`a saga polls a control plane of ${release} for signals, at most once a second`, async () => {
+  it(`if listening ${failure}, a saga polls for signals, at most once a second`, async () => {
     const { api, pass } = runnerOf(slowStepAndWait)
     api.listen = listen
     await pass(10_000)

@@ -41,7 +41,7 @@ export class SagaStore implements Store {
     this.#savedCount = entries.length
   }
 
-  /** A saga that cannot listen, as with a control plane of 0.3.0, polls for its signals. */
+  /** A saga whose request to listen has failed polls for its signals. */
   get isBehind(): boolean {
     const { signalCount, hasFailedToListen } = this.#options.channel
     return signalCount > this.seenCount || hasFailedToListen

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { Step } from '@settee/durable/internal'
 import { defineSaga, type StepOptions } from './define.ts'
 
-test('a wrapper that passes on a plain Step, as in 0.3.0, compiles', () => {
+test('a wrapper that passes on a plain Step compiles', () => {
   const inner: StepOptions<object, undefined, number> = { kind: 'pivot', run: () => 1 }
   const outer: typeof inner = { ...inner, run: (seen, step: Step) => inner.run(seen, step) }
   assert.equal(defineSaga('pay').step('debit', outer).graph.start, 'debit')

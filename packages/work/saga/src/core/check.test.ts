@@ -237,7 +237,6 @@ it('a finding in a called machine is reported at the calling state', () => {
       state: 'a',
       position: 'JSON:6:5',
       message: 'Step "a/mail" changes data and has no compensation, but "hold" may still fail.',
-      sentence: 'Step "a/mail" changes data and has no compensation, but "hold" may still fail.',
       values: { state: 'a/mail', other: 'hold' },
       betterOrder: ['hold', 'a/mail'],
     },

@@ -247,7 +247,6 @@ function buildFinding(rule: Rule, node: StateNode, extraValues: Finding['values'
     state: name,
     position,
     message,
-    sentence: message,
     values,
     betterOrder: [],
   }

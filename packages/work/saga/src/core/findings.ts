@@ -53,8 +53,6 @@ export interface Finding {
   /** `FILE:LINE:COLUMN`, or empty. */
   readonly position: string
   readonly message: string
-  /** @deprecated Use `message`. */
-  readonly sentence: string
   /** The values in the message, for translations. */
   readonly values: Readonly<Record<string, string>>
   /** A safe order for the steps of this path; empty if reordering does not help. */

@@ -59,7 +59,7 @@ export type Entry = EntryData & { readonly at: number }
 export interface Signal {
   readonly at: number
   readonly event?: string
-  /** An application sends `cancel`, with its reason as `value`. Workers of 0.2.0 refuse it. */
+  /** An application sends `cancel`, with its reason as `value`. */
   readonly order?: (typeof operatorActions)[number] | 'cancel'
   /** For an event: the only wait that may consume it. */
   readonly key?: string

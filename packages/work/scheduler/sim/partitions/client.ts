@@ -1,6 +1,6 @@
 /**
  * The requests of one application. A direct client routes them itself, by a map that may be stale.
- * Any other leaves that to one node, as a client of release 0.2.0 does.
+ * Any other leaves that to one node, which forwards them.
  */
 import { isSetteeError, type Clock } from '@settee/kit'
 import { RequestRouter } from '../../src/client/partitions/request-router.ts'

@@ -25,7 +25,7 @@ import { JobScan, type Row } from './job-scan.ts'
 import { readOptions, writeOptions } from './option-texts.ts'
 import { statusOfRun } from './status.ts'
 import { timesOf, Views } from './views.ts'
-import { hasProblem, statuses, statusFields } from '../statuses.ts'
+import { hasProblem, statuses } from '../statuses.ts'
 import type { JobMonitor } from './monitor.ts'
 
 export type Handlers = AdminHandlers<typeof jobApi.methods>
@@ -139,7 +139,7 @@ export function jobQueries(
 
 function countJobs({ jobs }: JobScan) {
   return statuses
-    .map((status) => ({ ...statusFields(status), count: jobs.of(status).count }))
+    .map((status) => ({ status, count: jobs.of(status).count }))
     .filter((one) => one.count > 0)
 }
 

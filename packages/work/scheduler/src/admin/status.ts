@@ -197,7 +197,7 @@ export function buildReason(
     /\{(\w+)\}/g,
     (_whole, name: string) => (values[name] = oneLine(String(availableValues[name]))),
   )
-  return { kind, values, isPast, message, sentence: message }
+  return { kind, values, isPast, message }
 }
 
 /** Returns the path of the page in the console. */

@@ -24,7 +24,7 @@ import {
   medianDurationMs,
   buildReason,
 } from './status.ts'
-import { hasProblem, isWorse, statusFields, type Status } from '../statuses.ts'
+import { hasProblem, isWorse, type Status } from '../statuses.ts'
 import type { JobMonitor } from './monitor.ts'
 
 export const slotCount = 60
@@ -106,7 +106,7 @@ export class Views {
     const { done = 0, total = 0 } = attemptLogs.pageOf(run.attempts.at(-1)?.token ?? 0) ?? {}
     return {
       shard: run.shard,
-      ...statusFields(status),
+      status,
       why: this.#explainRun(run, status),
       retryAt: run.phase === 'waiting' ? this.now + run.dueMs - steadyMs : null,
       done,
@@ -129,17 +129,14 @@ export class Views {
     const startedAt = earliestStartAt === Infinity ? null : earliestStartAt
     return {
       id,
-      ...statusFields(this.status(firing)),
+      status: this.status(firing),
       scheduledAt: displayTimeOf(firing),
       startedAt,
       endedAt: phase === 'queued' ? null : endedAt || null,
     }
   }
 
-  #summarizeStatus({
-    job,
-    firing,
-  }: Row): Pick<JobView, 'status' | 'standing' | 'why' | 'since' | 'firing'> {
+  #summarizeStatus({ job, firing }: Row): Pick<JobView, 'status' | 'why' | 'since' | 'firing'> {
     const status = scheduleStatusOf(this.#scheduler, job, this.now)
     // The firing that the scan found may have ended since.
     const openFiring =
@@ -150,13 +147,13 @@ export class Views {
     if (view !== undefined && !isWorse(status, view.status)) {
       const since =
         view.status === 'deferred' ? null : (view.endedAt ?? view.startedAt ?? view.scheduledAt)
-      return { ...statusFields(view.status), why: view.why, since, firing: view.id }
+      return { status: view.status, why: view.why, since, firing: view.id }
     }
     const [stub] = this.#state.stubs.tables.get(job)?.list(0, 1) ?? []
     if (stub !== undefined && !isWorse(status, 'deferred'))
-      return { ...statusFields('deferred'), why: null, since: null, firing: stub.id }
+      return { status: 'deferred', why: null, since: null, firing: stub.id }
     return {
-      ...statusFields(status),
+      status,
       why: this.#explainSchedule(job, status),
       since: status === 'late' ? job.dueAt : null,
       firing: null,

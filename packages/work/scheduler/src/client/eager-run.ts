@@ -18,7 +18,7 @@ import type { Worker } from './worker.ts'
 export interface Owner extends Pick<EagerApi, 'finish'> {
   readonly worker: Worker
   /** Resolves with undefined if the scheduler does not know the request. */
-  request(request: EagerRequest): Promise<EagerResponse | undefined>
+  request(request: EagerRequest): Promise<EagerResponse>
   /** @param hasFailed whether the handler has run in vain. */
   forget(run: LocalRun, hasFailed: boolean): void
 }
@@ -171,18 +171,13 @@ export class LocalRun implements EagerRun {
   }
 
   async #send(request: EagerRequest): Promise<EnqueueVerdict> {
-    let response: EagerResponse | undefined
+    let response: EagerResponse
     try {
       response = await this.#owner.request(request)
     } catch (error) {
       if (isSetteeError(error, 'SETTEE_JOB_UNCONFIRMED')) this.#doubt()
       else this.discard()
       throw error
-    }
-    if (response === undefined) {
-      // The previous leader may have stored an earlier attempt of the request.
-      this.#doubt()
-      return this.#enqueue()
     }
     if (response.isInDoubt) this.#doubt()
     else if (response.grant === undefined) this.discard()

@@ -151,18 +151,6 @@ it('does not wait for a handler that is slow to reach its first checkpoint', asy
   assert.equal(await start('a'), 'stored')
 })
 
-it('takes the ordinary way if the scheduler is of an earlier release', async () => {
-  const { cluster, link, start, listSteps } = await setUp()
-  let requestCount = 0
-  link.send = async () => {
-    requestCount++
-    throw jobError('SETTEE_JOB_REFUSED', 'the request start is unknown to this server')
-  }
-  for (const id of ['a', 'b']) assert.equal(await start(id), 'stored')
-  assert.deepEqual([listSteps(), requestCount], [['a ordinary', 'b ordinary'], 1])
-  assert.equal(cluster.logged.filter((line) => line === 'preparing a').length, 1)
-})
-
 it('gets its grant again if the response is lost in a restart of the scheduler', async () => {
   const { cluster, link, start, listSteps } = await setUp()
   link.send = async (send) => {

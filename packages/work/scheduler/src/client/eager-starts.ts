@@ -3,7 +3,7 @@
  * process, and lets a caller wait for their result without a request.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { isSetteeError, runRequest, type Clock } from '@settee/kit/internal'
+import { runRequest, type Clock } from '@settee/kit/internal'
 import { maxEagerLength, type EagerApi, type EagerRequest } from '../protocol/eager.ts'
 import type { EagerResponse } from '../protocol/eager.ts'
 import { hasLongHistory } from '../protocol/job-name.ts'
@@ -88,20 +88,13 @@ export class EagerStarts implements EagerHooks, Owner {
     return this.#runs.get(nameOf(job, id))?.waitForEnd()
   }
 
-  async request(request: EagerRequest): Promise<EagerResponse | undefined> {
+  async request(request: EagerRequest): Promise<EagerResponse> {
     const sentMs = this.#clock.monotonic()
     this.flush()
-    try {
-      const response = await this.#api.start(request)
-      this.#offsetMs = response.at - sentMs
-      if (response.grant !== undefined) this.#jobs.get(request.call.job)!.failures = 0
-      return response
-    } catch (error) {
-      if (!isSetteeError(error, 'SETTEE_JOB_REFUSED')) throw error
-      // A node of an earlier release has become the leader.
-      this.#offsetMs = undefined
-      return undefined
-    }
+    const response = await this.#api.start(request)
+    this.#offsetMs = response.at - sentMs
+    if (response.grant !== undefined) this.#jobs.get(request.call.job)!.failures = 0
+    return response
   }
 
   forget({ call }: LocalRun, hasFailed: boolean): void {
@@ -139,7 +132,6 @@ export class EagerStarts implements EagerHooks, Owner {
     return false
   }
 
-  /** The response also shows that the scheduler knows eager starts. */
   async #askTime(): Promise<void> {
     const sentMs = this.#clock.monotonic()
     if (sentMs < this.#askAtMs) return

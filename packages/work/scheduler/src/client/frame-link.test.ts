@@ -5,7 +5,6 @@ import { createManualClock, processLogger, Secret, systemRandom } from '@settee/
 import { jobError } from '../errors.ts'
 import { maxPayloadBytes, maxResultBytes, maxShards } from '../protocol/worker-api.ts'
 import type { WorkerApi, Assignments, Report } from '../protocol/worker-api.ts'
-import { exchanges } from '../protocol/frames.ts'
 import { createRefusal, isRefusal } from '../protocol/refusals.ts'
 import { createListener, type ListenerHandlers } from '../server/listener.ts'
 import { FrameLink } from './frame-link.ts'
@@ -142,18 +141,10 @@ test('a newer connection ends the former with its poll, and each leaves once', a
   assert.deepEqual(seen, ['ann has left'])
 })
 
-test('the empty answer that release 6ed8e4b gives to an enqueue is read as unknown', () => {
-  const { codec } = exchanges.enqueue.response
-  const bytes = Buffer.from([2])
-  assert.deepEqual([codec.decode(bytes, 0, 0), codec.decode(bytes, 0, 1)], ['unknown', 'duplicate'])
-})
-
-test('the cause of a refusal arrives as a field, or in the words of an old release', async (t) => {
+test('the cause of a refusal arrives as a field', async (t) => {
   const cases = [
     [createRefusal('signalLimit', 'any words'), true, false],
     [createRefusal('noModule', 'any words'), false, true],
-    [jobError('SETTEE_JOB_FULL', 'the signals of "a" have reached the limit'), true, false],
-    [jobError('SETTEE_JOB_REFUSED', 'no module of this server answers'), false, true],
     [jobError('SETTEE_JOB_FULL', 'the disk is full'), false, false],
   ] as const
   for (const [sent, ...expected] of cases) {

@@ -116,8 +116,7 @@ export function jobs(ctx: AppContext): Jobs {
 
 /**
  * The branches that carry signals to durable firings. They belong to the resource of enqueues, so
- * that the same access rules protect them. A context has a `signalId` and no `payload`, so a
- * process of release 0.2.0 fails to confirm it, and the coordinator tries again.
+ * that the same access rules protect them. A context has a `signalId` and no `payload`.
  */
 export interface SignalBranches {
   join: (context: SignalCall, options: JoinOptions) => Promise<unknown>

@@ -1,7 +1,5 @@
 /** The client of long histories. Only a process that uses sagas or workflows loads it. */
 import { randomUUID } from 'node:crypto'
-import { isUnknownRequest } from '@settee/bolt/internal'
-import { messageOf } from '@settee/kit/internal'
 import { jobError } from '../errors.ts'
 import type { AttributeUpdate } from '../protocol/attributes.ts'
 import { watchWaitMs, type SignalCall } from '../protocol/durable.ts'
@@ -13,7 +11,7 @@ import type { LongReceipt, StoredSummary } from '../protocol/long-history.ts'
 import { stagedRef } from '../protocol/marked-text.ts'
 import { permitExchanges } from '../protocol/permit-frames.ts'
 import type { ClaimRequest, ClaimResponse, PermitApi } from '../protocol/permits.ts'
-import { readRunHead, runFeature, type RunApi, type RunReceipt } from '../protocol/runs.ts'
+import { readRunHead, type RunApi, type RunReceipt } from '../protocol/runs.ts'
 import type { RequestCall, RequestState } from '../protocol/requests.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { JobCaller } from './job-caller.ts'
@@ -36,8 +34,7 @@ export class LongLink implements LongHistoryApi, PermitApi, RunApi {
     if (readRunHead(call.payload)) return (await this.launchRun(call, signal)).verdict
     const sizeBytes = measureBytes([call, signal])
     if (signal !== undefined && sizeBytes > maxEncodedBytes) return this.#launchStaged(call, signal)
-    const send = () =>
-      this.#caller.bulk(longExchanges.launch, { call, signal }, sizeBytes).catch(explain)
+    const send = () => this.#caller.bulk(longExchanges.launch, { call, signal }, sizeBytes)
     const { eagerStarts } = this.#caller
     return signal === undefined && eagerStarts ? eagerStarts.start(call, send) : send()
   }
@@ -46,27 +43,23 @@ export class LongLink implements LongHistoryApi, PermitApi, RunApi {
     const sizeBytes = measureBytes([call, signal])
     if (sizeBytes > maxEncodedBytes)
       throw jobError('SETTEE_JOB_TOO_LARGE', `payload and signal exceed ${maxEncodedBytes} bytes`)
-    return this.#caller
-      .bulk(longExchanges.launchRun, { call, signal }, sizeBytes)
-      .catch(explainRuns)
+    return this.#caller.bulk(longExchanges.launchRun, { call, signal }, sizeBytes)
   }
 
   async prepareRun(job: string, id: string, mayRestart: boolean): Promise<void> {
-    await this.#caller.bulk(longExchanges.prepareRun, { job, id, mayRestart }, 0).catch(explainRuns)
+    await this.#caller.bulk(longExchanges.prepareRun, { job, id, mayRestart }, 0)
   }
 
   runOutcome(job: string, id: string, run: number): Promise<FiringOutcome | undefined> {
-    return this.#caller
-      .poll(longExchanges.runOutcome, { job, id, run }, watchWaitMs)
-      .catch(explainRuns)
+    return this.#caller.poll(longExchanges.runOutcome, { job, id, run }, watchWaitMs)
   }
 
   check(call: Call): Promise<EnqueueVerdict> {
-    return this.#caller.bulk(longExchanges.probe, call, call.payload.length).catch(explain)
+    return this.#caller.bulk(longExchanges.probe, call, call.payload.length)
   }
 
   signal(signal: SignalCall): Promise<boolean> {
-    return this.#caller.bulk(longExchanges.post, signal, signal.text.length).catch(explain)
+    return this.#caller.bulk(longExchanges.post, signal, signal.text.length)
   }
 
   append(token: number, checkpoint: LongCheckpoint): Promise<LongReceipt | undefined> {
@@ -86,28 +79,19 @@ export class LongLink implements LongHistoryApi, PermitApi, RunApi {
     return omitsLargeSignal ? this.read(token, Number.MAX_SAFE_INTEGER, seen) : receipt
   }
 
-  async readSummary(token: number): Promise<StoredSummary | undefined> {
-    try {
-      return await this.#caller.bulk(longExchanges.summary, { token }, readCostBytes)
-    } catch (error) {
-      if (!isUnknownRequest(error)) throw error
-      return { summary: '', refusal: 'the control plane is older' }
-    }
+  readSummary(token: number): Promise<StoredSummary | undefined> {
+    return this.#caller.bulk(longExchanges.summary, { token }, readCostBytes)
   }
 
   setAttributes(update: AttributeUpdate): Promise<boolean> {
-    return this.#caller.call(longExchanges.setAttributes, update).catch((cause: unknown) => {
-      if (!isUnknownRequest(cause)) throw cause
-      const message = 'attributes need a control plane of 0.4.0 or later'
-      throw jobError('SETTEE_JOB_REFUSED', message, { cause })
-    })
+    return this.#caller.call(longExchanges.setAttributes, update)
   }
 
   async outcome(job: string, id: string): Promise<FiringOutcome | undefined> {
     const ending = this.#caller.eagerStarts?.waitForEnd(job, id)
     const end = ending && (await ending)
     if (end !== undefined) return { isTerminated: false, result: end.result }
-    return this.#caller.poll(longExchanges.outcome, { job, id }, watchWaitMs).catch(explain)
+    return this.#caller.poll(longExchanges.outcome, { job, id }, watchWaitMs)
   }
 
   claim(request: ClaimRequest): Promise<ClaimResponse | undefined> {
@@ -126,16 +110,11 @@ export class LongLink implements LongHistoryApi, PermitApi, RunApi {
 
   async stage(job: string, id: string, text: string, isTemporary = false): Promise<void> {
     const request = { job, id, text, isTemporary }
-    await this.#caller.bulk(longExchanges.stage, request, text.length).catch(explain)
+    await this.#caller.bulk(longExchanges.stage, request, text.length)
   }
 
   async unstage(job: string, id: string): Promise<void> {
-    try {
-      await this.#caller.bulk(longExchanges.unstage, { job, id }, 0)
-    } catch (error) {
-      // A scheduler that does not know the request has staged nothing.
-      if (!isUnknownRequest(error)) throw error
-    }
+    await this.#caller.bulk(longExchanges.unstage, { job, id }, 0)
   }
 
   /** Sends the signal first, because it does not fit into one frame with the payload. */
@@ -151,16 +130,4 @@ export class LongLink implements LongHistoryApi, PermitApi, RunApi {
       throw error
     }
   }
-}
-
-function explain(cause: unknown): never {
-  if (!isUnknownRequest(cause)) throw cause
-  const message = `workflows need a control plane of 0.3.0 or later: ${messageOf(cause)}`
-  throw jobError('SETTEE_JOB_REFUSED', message, { cause })
-}
-
-function explainRuns(cause: unknown): never {
-  if (!isUnknownRequest(cause)) throw cause
-  const message = `${runFeature} needs a control plane of 0.4.0 or later`
-  throw jobError('SETTEE_JOB_REFUSED', message, { cause })
 }

@@ -176,11 +176,6 @@ export class Attempt {
     this.hasNews = true
   }
 
-  /** @deprecated Use {@link writeLog}. */
-  say(level: 'info' | 'warn', message: unknown, fields?: LogFields): void {
-    this.writeLog(level, message, fields)
-  }
-
   progress(done: number, total: number): void {
     this.#done = toSafeCount(done)
     this.#total = toSafeCount(total)

@@ -2,7 +2,6 @@
 import {
   applicationContext,
   defineModule,
-  type AppContext,
   type FromContext,
   type Module,
 } from '@settee/boot/internal'
@@ -52,7 +51,7 @@ const optionNames = {
 /**
  * Declares a job and runs it, on its schedule or when it is enqueued. Each run goes to one process
  * of the application. A run is repeated only if it failed or its worker was declared dead. With a
- * barrier from `@settee/tx`, its database work happens exactly once.
+ * barrier from `settee`, its database work happens exactly once.
  *
  * ```ts
  * createApp({ name: 'billing' })
@@ -67,17 +66,6 @@ export function schedule<Payload = void>(
   jobOrName: Job<Payload> | string,
   options: ScheduleOptions<Payload>,
   handler: Handler<Payload> | FromContext<Handler<Payload>>,
-): Module
-/** @deprecated Pass `fromContext(create)` in place of `{ create }`. */
-export function schedule<Payload = void>(
-  jobOrName: Job<Payload> | string,
-  options: ScheduleOptions<Payload>,
-  handler: Handler<Payload> | { readonly create: (ctx: AppContext) => Handler<Payload> },
-): Module
-export function schedule<Payload>(
-  jobOrName: Job<Payload> | string,
-  options: ScheduleOptions<Payload>,
-  handler: Handler<Payload> | Pick<FromContext<Handler<Payload>>, 'create'>,
 ): Module {
   const job = jobOf(jobOrName)
   if (

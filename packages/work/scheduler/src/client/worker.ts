@@ -278,8 +278,6 @@ export class Worker {
       ageMs: Math.floor(sentMs - this.#startedMs),
       concurrency: this.#concurrency,
       handlers: Array.from(this.#handlersByName.values(), ({ offer }) => offer),
-      overlapsReports: true,
-      readsEscapedNames: true,
       ...(this.#deciders && { deciders: this.#deciders }),
     })
     for (const message of refusals) log.error(message)

@@ -5,8 +5,8 @@ import { longRunMs } from '../protocol/worker-api.ts'
 import { DecisionRuns } from './decision-runs.ts'
 
 /** The steps that hold the slots have these ages. Returns the ids that get a decision run. */
-function decideBehind(agesMs: readonly number[], hasEarlierNode = false): string[] {
-  const core = Object.assign(new LongCore(), { hasEarlierNode: () => hasEarlierNode })
+function decideBehind(agesMs: readonly number[]): string[] {
+  const core = new LongCore()
   const member = core.join('ann', { deciders: [core.job.name] })
   const now = 10 * longRunMs
   for (const [i, ageMs] of agesMs.entries()) {
@@ -28,8 +28,4 @@ it('if half of the steps are long, waiting workflows get a decision run, those w
 
 it('behind mostly short steps, workflows wait for a slot', () => {
   assert.deepEqual(decideBehind([longRunMs, longRunMs - 1, 0]), [])
-})
-
-it('no decision run starts while a node of an earlier release could become the leader', () => {
-  assert.deepEqual(decideBehind([longRunMs], true), [])
 })

@@ -52,14 +52,13 @@ export class DecisionRuns {
   }
 
   #scan(now: number): void {
-    const { roster, state, hasEarlierNode } = this.#ports
+    const { roster, state } = this.#ports
     const names = new Set(roster.members.values().flatMap((one) => one.profile?.deciders ?? []))
     let count = names.size * roster.members.size
     this.#queues.clear()
     for (const name of names) {
       const job = state.jobs.get(name)
-      // As the next leader, a node of 0.3.0 would send the run again as an ordinary one.
-      if (!job?.backlog?.activeCount || !this.#isStalled(job, now) || hasEarlierNode?.()) continue
+      if (!job?.backlog?.activeCount || !this.#isStalled(job, now)) continue
       count += job.backlog.firings.size
       this.#queues.set(job, this.#listDue(job, now))
     }

@@ -1,6 +1,6 @@
 /**
  * Stores the last log lines of an attempt that left its run dead. They are appended to the failure
- * reason, so they survive restarts, and nodes of earlier releases preserve them too.
+ * reason, so they survive restarts.
  *
  *     reason | marker | JSON: { lineCount, lines: [{ at, text }] }
  */

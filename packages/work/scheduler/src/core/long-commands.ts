@@ -1,4 +1,4 @@
-/** The journal commands for long histories. Release 0.2.0 cannot read them. */
+/** The journal commands for long histories. */
 import { flag, list, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import { checkpointFields, longSignals, longText, variants } from '../protocol/long-fields.ts'
 import { signalEffect, startEffect } from '../protocol/long-fields.ts'

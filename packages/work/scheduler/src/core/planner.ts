@@ -44,8 +44,6 @@ export interface Ports {
   readonly mayFire?: (job: Job) => boolean
   /** Whether a replay is about to move the job's cursor. Default: false. */
   readonly isRewinding?: (job: Job) => boolean
-  /** Whether a node of the cluster is older than 0.4.0. Default: false. */
-  readonly hasEarlierNode?: () => boolean
   /** Whether this node has the whole history of the firing. Default: true. */
   readonly isLoaded?: (firing: Firing) => boolean
 }

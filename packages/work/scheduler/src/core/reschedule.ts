@@ -6,7 +6,7 @@
  * fired.
  *
  * A time that is missed because of the change, and not because of `catchUp`, raises an incident. It
- * is recorded as a missed firing with the count 0, which earlier releases replay to the same state.
+ * is recorded as a missed firing with the count 0.
  */
 import { catchUp, keepsTimes, lastTimeUpTo, lateMs, timeRangeOf } from './catch-up.ts'
 import type { Content } from './commands.ts'

@@ -65,11 +65,6 @@ export class Member {
   offerOf(handler: string): Offer | undefined {
     return this.offers.get(handler) ?? this.offers.get(anyHandler)
   }
-
-  /** @deprecated Use {@link startedMs}. */
-  get bornMs(): number {
-    return this.startedMs
-  }
 }
 
 /** The workers that can run a job. Jobs with equal requirements have the same key. */

@@ -28,7 +28,8 @@ export function listUsedSections(state: State): string[] {
   return Object.keys(sections).filter((name) => sections[name]!.isUsed(state))
 }
 
-export function writeSections(writer: ByteWriter, state: State, names: readonly string[]): void {
+export function writeSections(writer: ByteWriter, state: State): void {
+  const names = listUsedSections(state)
   sectionNames.write(writer, names)
   for (const name of names) sections[name]!.write(writer, state)
 }

@@ -20,16 +20,26 @@ function restore(hex: string): State {
   return state
 }
 
-it('a snapshot is encoded as in stored files, and restores the whole state', () => {
-  for (const [{ state }, hex] of [
-    [liveFully(), goldenSnapshot],
-    [liveDurably(), goldenDurableSnapshot],
-    [liveLong(), goldenLongSnapshot],
-    [liveEvicted(), goldenEvictedSnapshot],
-  ] as const) {
+/** The bytes of versions 1 to 3 start with the version, and in version 3 with a flag. */
+const cases = [
+  { live: liveFully, old: goldenSnapshot, oldHead: '00', flags: '000000' },
+  { live: liveDurably, old: goldenDurableSnapshot, oldHead: '00', flags: '000000' },
+  { live: liveLong, old: goldenLongSnapshot, oldHead: '01', flags: '010000' },
+  { live: liveEvicted, old: goldenEvictedSnapshot, oldHead: '0201', flags: '010100' },
+]
+
+it('a snapshot of an earlier version restores the whole state', () => {
+  for (const { live, old } of cases) assert.equal(contentOf(restore(old)), contentOf(live().state))
+})
+
+it('a snapshot is written in version 5, and restores the whole state', () => {
+  for (const { live, old, oldHead, flags } of cases) {
+    const { state } = live()
     const writer = new ByteWriter()
     writeSnapshot(writer, state)
-    assert.equal(Buffer.from(writer.bytes()).toString('hex'), hex)
+    const hex = Buffer.from(writer.bytes()).toString('hex')
+    const noSections = '00'
+    assert.equal(hex, `04${flags}${old.slice(oldHead.length)}${noSections}`)
     assert.equal(contentOf(restore(hex)), contentOf(state))
   }
 })

@@ -1,9 +1,7 @@
 /**
  * The whole state as bytes: format, counters, calendars, jobs, open and ended firings, recent calls.
- * Version 2 adds long histories, and is written only once they have been used. Version 3 adds evicted
- * firings, and is written only while the state refers to rows. Version 4 adds partitions.
- * Version 5 adds the parts of snapshot-sections.ts, and is written only while one is used.
- * Reports come last in any version, where earlier releases ignore them.
+ * Then follow the parts for long histories (since version 2), evicted firings (3) and partitions (4),
+ * each only if its flag is set, the parts of snapshot-sections.ts (5), and the reports.
  */
 import { taskPhases } from '@settee/kit/internal'
 import {
@@ -28,7 +26,7 @@ import { isLong } from './long-history.ts'
 import { readLongFiring, readLongState, writeLongFiring, writeLongState } from './long-snapshot.ts'
 import { indexDurable } from './history.ts'
 import { readPartition, writePartition } from './partitions/snapshot.ts'
-import { listUsedSections, readSections, writeSections } from './snapshot-sections.ts'
+import { readSections, writeSections } from './snapshot-sections.ts'
 import {
   type LongFields,
   type History,
@@ -41,7 +39,8 @@ import {
   type State,
 } from './state.ts'
 
-const format = formatVersion('the snapshot of the scheduler', 5)
+const newestVersion = 5
+const format = formatVersion('the snapshot of the scheduler', newestVersion)
 const rows = optional(storedRows)
 const counters = struct({
   lastJobId: uint,
@@ -80,12 +79,10 @@ const memory = struct<Omit<History, keyof LongFields | 'rows'>>({
 export function writeSnapshot(writer: ByteWriter, state: State): void {
   const hasLong = state.long !== undefined
   const hasRows = refersToRows(state)
-  const sections = listUsedSections(state)
-  const version = sections.length > 0 ? 5 : state.partition ? 4 : hasRows ? 3 : hasLong ? 2 : 1
-  format.write(writer, version)
-  if (version >= 3) flag.write(writer, hasLong)
-  if (version >= 4) flag.write(writer, hasRows)
-  if (version >= 5) flag.write(writer, state.partition !== undefined)
+  format.write(writer, newestVersion)
+  flag.write(writer, hasLong)
+  flag.write(writer, hasRows)
+  flag.write(writer, state.partition !== undefined)
   counters.write(writer, state)
   createBodyCodec(state, hasLong, hasRows).write(writer, {
     lastToken: state.leases.lastToken,
@@ -98,7 +95,7 @@ export function writeSnapshot(writer: ByteWriter, state: State): void {
   if (hasLong) writeLongState(writer, state)
   if (hasRows) writeStubs(writer, state)
   if (state.partition) writePartition(writer, state.partition)
-  if (version >= 5) writeSections(writer, state, sections)
+  writeSections(writer, state)
   if (state.reports.families.size > 0) state.reports.write(writer)
 }
 

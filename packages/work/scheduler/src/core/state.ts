@@ -157,7 +157,7 @@ export interface Firing {
   /** How many times were skipped or missed. */
   count: number
   runs: readonly ShardRun[]
-  /** Undefined unless the firing is durable. Releases have published this member's name. */
+  /** Undefined unless the firing is durable. */
   readonly memory: History | undefined
 }
 
@@ -221,7 +221,6 @@ export interface StateListener {
 }
 
 type Events = Required<StateListener>
-type Observer = StateListener & Pick<Events, 'onJob' | 'onCursor' | 'onFiring' | 'onRun'>
 
 /** Texts that a later command consumes, because they do not fit into it or into a branch. */
 interface Staged {
@@ -271,7 +270,7 @@ export class State {
   long?: LongState
   /** Undefined unless the scheduler has partitions. */
   partition?: PartitionState
-  /** Set once a start may have a head, which release 0.3.0 would misread; see protocol/runs.ts. */
+  /** Set once a start may have a head; see protocol/runs.ts. */
   hasRuns?: true
   /** Undefined until the first attribute is stored. */
   attributeIndex?: AttributeIndex
@@ -284,48 +283,23 @@ export class State {
   steadyMs = 0
   /** They are called in the order in which they were added. */
   readonly listeners = new Set<StateListener>()
-  /** @deprecated Use {@link listeners}. */
-  observer: Observer | undefined
-  /** @deprecated Use {@link listeners}. */
-  onDurableEnded: Events['onDurableEnded'] | undefined
-  /** @deprecated Use {@link listeners}. */
-  onDurableEnqueued?: Events['onDurableEnqueued']
-  /** @deprecated Use {@link listeners}. */
-  onDurableErased?: Events['onDurableErased']
-  /** @deprecated Use {@link listeners}. */
-  onLayoutApplied?: Events['onLayoutApplied']
 
   constructor(rememberedCalls = recentCallCount) {
     this.recentCalls = new InternalRecentIds(rememberedCalls)
   }
 
-  /** @deprecated Use {@link blocked}. */
-  get troubled(): Set<Firing> {
-    return this.blocked
-  }
-
-  /** @deprecated Use {@link ended}. */
-  get history(): Map<string, Firing[]> {
-    return this.ended
-  }
-
   notify<Event extends keyof Events>(event: Event, ...args: Parameters<Events[Event]>): void {
     type Target = Partial<Record<Event, (...all: typeof args) => void>>
     for (const listener of this.listeners as Set<Target>) listener[event]?.(...args)
-    // The deprecated callbacks have the names of their events.
-    const former = (event in this ? this : this.observer) as Target | undefined
-    former?.[event]?.(...args)
   }
 
   /** Every job has this event and the next, and {@link notify} is slow to look up their names. */
   notifyRun(run: ShardRun): void {
     for (const listener of this.listeners) listener.onRun?.(run)
-    this.observer?.onRun(run)
   }
 
   notifyFiring(firing: Firing): void {
     for (const listener of this.listeners) listener.onFiring?.(firing)
-    this.observer?.onFiring(firing)
   }
 
   /** Returns the job, and creates it on first use. */

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Core } from '../../test/support/core/core.ts'
-import { LongCore } from '../../test/support/core/long.ts'
 import { never } from '../protocol/durable.ts'
-import { requestKeyLength } from '../protocol/requests.ts'
 
 const job = 'saga:pay@1'
 const stuck = { wakeAt: never, trouble: JSON.stringify({ awaitsNewCode: true }) }
@@ -35,16 +33,4 @@ it('each worker gets each stuck firing once, the newest first and a thousand at 
   join('cy', 3)
   join('bob', 2)
   assert.deepEqual(Array.from({ length: 4 }, sweep), ['cy 1000', 'bob 500,cy 500', 'bob 1000', ''])
-})
-
-it('a request that a worker of 0.3.0 has left unanswered goes to a later worker', () => {
-  const core = new LongCore()
-  core.join('ann').startedMs = 2
-  core.join('bob', { readsEscapedNames: true }).startedMs = 1
-  core.launch('a')
-  core.post('a', 'request', JSON.stringify({ request: 'k'.repeat(requestKeyLength) }))
-  const run = core.start(core.find('a'))
-  core.append(run, { seen: 1, wakeAt: never })
-  core.end(run)
-  assert.equal(core.dispatcher.stuckFirings.findWorker(run.firing), 'bob')
 })

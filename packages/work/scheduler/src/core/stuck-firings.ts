@@ -2,13 +2,9 @@
  * Offers a durable firing that awaits new code once to each worker, the newest first. An older one
  * gets it too, because the newest may be the faulty one. Nothing here is stored, so a new leader
  * repeats the offers.
- *
- * A worker of 0.3.0 leaves a request unread without saying so. A newer one gets that firing next.
  */
 import { awaitsNewCode } from '../protocol/durable.ts'
-import { keyOfRequest } from '../protocol/requests.ts'
 import type { Profile } from '../protocol/worker-api.ts'
-import { isOver } from './history.ts'
 import type { Ports } from './planner.ts'
 import type { Member } from './roster.ts'
 import type { Firing, ShardRun } from './state.ts'
@@ -21,8 +17,6 @@ export class StuckFirings {
   readonly #tried = new WeakMap<Firing, WeakSet<Profile>>()
   /** The firings for which there may be an untried worker. */
   readonly #unchecked = new Set<Firing>()
-  /** The firings with requests whose last attempt was on a worker of 0.3.0. */
-  readonly #unserved = new Set<Firing>()
   #rosterVersion = 0
 
   constructor(ports: Ports) {
@@ -33,10 +27,6 @@ export class StuckFirings {
   noteEnd({ firing, consumer }: ShardRun): void {
     if (firing.memory === undefined) return
     const profile = this.#ports.roster.members.get(consumer)?.profile
-    if (profile !== undefined && !servesRequests(profile) && hasRequests(firing)) {
-      this.#unserved.add(firing)
-      this.#unchecked.add(firing)
-    } else if (this.#unserved.size > 0) this.#unserved.delete(firing)
     if (!isStuck(firing)) return void this.#tried.delete(firing)
     if (profile !== undefined)
       this.#tried.set(firing, (this.#tried.get(firing) ?? new WeakSet<Profile>()).add(profile))
@@ -45,12 +35,10 @@ export class StuckFirings {
 
   /** Returns the id of the worker that should get the firing, or an empty string if any will do. */
   findWorker(firing: Firing): string {
-    const isUnserved = this.#unserved.size > 0 && this.#unserved.has(firing)
-    if (!isUnserved && !isStuck(firing)) return ''
+    if (!isStuck(firing)) return ''
     const tried = this.#tried.get(firing)
     let newest: Member | undefined
     for (const member of this.#ports.roster.workersOf(firing.job)) {
-      if (isUnserved && !servesRequests(member.profile!)) continue
       const isNewer = member.startedMs >= (newest?.startedMs ?? -Infinity)
       if (isNewer && tried?.has(member.profile!) !== true) newest = member
     }
@@ -59,10 +47,8 @@ export class StuckFirings {
 
   sweep(): void {
     const { state, roster, decide } = this.#ports
-    for (const firing of this.#unserved)
-      if (state.firings.get(firing.id) !== firing) this.#unserved.delete(firing)
     if (this.#rosterVersion !== roster.version)
-      for (const firing of [...state.blocked, ...this.#unserved]) this.#unchecked.add(firing)
+      for (const firing of state.blocked) this.#unchecked.add(firing)
     this.#rosterVersion = roster.version
     let wakeCount = 0
     for (const firing of this.#unchecked) {
@@ -72,16 +58,6 @@ export class StuckFirings {
       if (++wakeCount === maxWakesPerSweep) return
     }
   }
-}
-
-/** Both came with 0.4.0. */
-function servesRequests({ readsEscapedNames }: Profile): boolean {
-  return readsEscapedNames === true
-}
-
-function hasRequests(firing: Firing): boolean {
-  const { signals } = firing.memory!
-  return !isOver(firing) && signals.some(({ text }) => keyOfRequest(text) !== undefined)
 }
 
 function isStuck({ memory }: Firing): boolean {

@@ -82,9 +82,6 @@ async function grow(node: PartitionNode, count: number): Promise<ActionResult> {
   if (count > maxPartitions) throw badOption(`the limit is ${maxPartitions} partitions`)
   if (count < current)
     throw badOption(`a cluster cannot shrink, so the number must be at least ${current}`)
-  const obstacle = count > 1 ? node.findGrowthObstacle() : undefined
-  if (obstacle !== undefined)
-    throw jobError('SETTEE_JOB_REFUSED', `partitions need 0.3.0 on every node, but ${obstacle}`)
   node.wantedCount = Math.max(node.wantedCount, count)
   node.host.update()
   const untilMs = clock.monotonic() + growthWaitMs

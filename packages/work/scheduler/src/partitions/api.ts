@@ -19,7 +19,7 @@ export type PartitionRow = ShownBy<typeof PartitionRow>
 
 const NodeRow = v.object({
   address: v.string(),
-  /** The used parts of what is available to the node, from 0 to 1. A node of 0.3.0 reports none. */
+  /** The used parts of what is available to the node, from 0 to 1. */
   cpuShare: v.optional(v.number()),
   memoryShare: v.optional(v.number()),
 })

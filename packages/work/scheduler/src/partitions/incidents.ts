@@ -8,8 +8,6 @@ interface Source {
   readonly ctx: { readonly clock: Clock }
   readonly host: Pick<PartitionHost, 'directory' | 'hasDatabaseCause'>
   readonly layout: Layout
-  readonly wantedCount: number
-  findGrowthObstacle(): string | undefined
   findSyncProblem(partition: number): string | undefined
 }
 
@@ -43,15 +41,7 @@ export class PartitionIncidents {
   }
 
   *#find(): Generator<[string, Finding]> {
-    const { host, layout, wantedCount } = this.#source
-    const obstacle = wantedCount > 1 ? this.#source.findGrowthObstacle() : undefined
-    if (obstacle !== undefined) {
-      const message = `The cluster cannot grow to ${wantedCount} partitions, because ${obstacle}`
-      yield [
-        'growth',
-        { kind: 'partitionGrowth', message, values: { count: wantedCount, problem: obstacle } },
-      ]
-    }
+    const { host, layout } = this.#source
     for (const partition of layout.journalIds.keys()) {
       if (host.hasDatabaseCause(partition)) continue
       const problem = describeProblems(host, partition)

@@ -197,11 +197,6 @@ export class PartitionNode {
     }
   }) as CallPartition
 
-  /** Why the cluster cannot get its first further partition yet. */
-  findGrowthObstacle(): string | undefined {
-    return this.main.state.partition === undefined ? this.main.findEarlierNode() : undefined
-  }
-
   /** Why partition 0 has failed to send its definitions to a partition. */
   findSyncProblem(partition: number): string | undefined {
     return this.led.get(0)?.manager?.problems[partition]
@@ -236,7 +231,7 @@ export class PartitionNode {
     const manager = this.led.get(0)?.manager
     if (manager === undefined) return
     this.#incidents.note()
-    if (manager.wantedCount < this.wantedCount && this.findGrowthObstacle() === undefined) {
+    if (manager.wantedCount < this.wantedCount) {
       manager.wantedCount = this.wantedCount
       manager.schedule()
     }

@@ -24,8 +24,7 @@ export interface DurableApi {
 export interface DurableQueryApi {
   /**
    * Sends a request to the module that understands the entries of `job`, and returns its response.
-   * The request may be repeated. Throws SETTEE_JOB_REFUSED if the control plane has no such module,
-   * or is of release 0.2.0 or older.
+   * The request may be repeated. Throws SETTEE_JOB_REFUSED if the control plane has no such module.
    */
   query(job: string, text: string): Promise<string>
 }

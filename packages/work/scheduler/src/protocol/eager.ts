@@ -4,8 +4,6 @@
  * record, or declines and stores only the enqueue.
  *
  *     start ─► grant ─► step ─► save ─► … ─► finish
- *
- * Release 0.2.0 refuses all three requests.
  */
 import { exchange } from '@settee/bolt/internal'
 import { flag, list, oneOf, optional, struct, uint } from '@settee/kit/internal/fields'

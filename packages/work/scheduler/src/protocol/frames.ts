@@ -24,7 +24,6 @@ import {
 } from './worker-api.ts'
 import type {
   Call,
-  EnqueueVerdict,
   HeldRuns,
   Note,
   Offer,
@@ -54,7 +53,7 @@ const clampedUint: Field<number> = {
 const tokens = list(uint, maxHeld)
 
 const offer = struct<Offer>({ name: text, concurrency: uint, options: text, payload: text })
-const profileFields = struct<Omit<Profile, 'overlapsReports' | 'readsEscapedNames' | 'deciders'>>({
+const profileFields = struct<Omit<Profile, 'deciders'>>({
   app: text,
   zone: text,
   labels: list(struct({ name: text, value: text }), maxLabels),
@@ -63,22 +62,20 @@ const profileFields = struct<Omit<Profile, 'overlapsReports' | 'readsEscapedName
   handlers: list(offer, maxHandlers),
 })
 const handlerNames = list(text, maxHandlers)
-/** Release 0.2.0 neither sends nor reads the flags at the end, and 0.3.0 only the first. */
+/** Two flags follow the fields. A scheduler of 0.4.0 gives less work to a worker without them. @format */
 export const profile: Field<Profile> = {
   write(writer, value) {
     profileFields.write(writer, value)
-    if (value.overlapsReports) flag.write(writer, true)
-    if (value.readsEscapedNames) flag.write(writer, true)
+    flag.write(writer, true)
+    flag.write(writer, true)
     if (value.deciders) handlerNames.write(writer, value.deciders)
   },
   read(reader) {
     const fields = profileFields.read(reader)
+    flag.read(reader)
+    flag.read(reader)
     if ((reader as ByteReader).remaining === 0) return fields
-    const overlapsReports = flag.read(reader)
-    if ((reader as ByteReader).remaining === 0) return { ...fields, overlapsReports }
-    const flags = { overlapsReports, readsEscapedNames: flag.read(reader) }
-    if ((reader as ByteReader).remaining === 0) return { ...fields, ...flags }
-    return { ...fields, ...flags, deciders: handlerNames.read(reader) }
+    return { ...fields, deciders: handlerNames.read(reader) }
   },
 }
 
@@ -99,7 +96,7 @@ const startFields = struct<Omit<Start, 'memory' | 'history' | 'isDecision'>>({
   wantsResult: flag,
   trace: text,
 })
-/** The form of a start's history and of an outcome's checkpoint. Release 0.2.0 lacks `long`. */
+/** The form of a start's history and of an outcome's checkpoint. */
 const form = oneOf(['none', 'short', 'long'])
 const startForm = oneOf(['none', 'short', 'long', 'decision'])
 const memory = struct({ at: uint, entries: list(text), signals: storedSignals })
@@ -192,21 +189,7 @@ export const callFields = {
 }
 const call = struct<Call>(callFields)
 
-const verdictByte = oneOf(enqueueVerdicts)
-/**
- * Release 6ed8e4b sends an empty response to an enqueue, and its clients ignore the content of the
- * response.
- */
-const verdict: Field<EnqueueVerdict> = {
-  ...verdictByte,
-  read: (reader) => ((reader as ByteReader).remaining === 0 ? 'unknown' : verdictByte.read(reader)),
-}
-
-/** Release 6ed8e4b also sends an empty response to a signal, whether or not the signal was new. */
-const isStored: Field<boolean> = {
-  ...flag,
-  read: (reader) => (reader as ByteReader).remaining === 0 || flag.read(reader),
-}
+const verdict = oneOf(enqueueVerdicts)
 
 export const exchanges = {
   join: exchange('join', profile, list(text, maxHandlers)),
@@ -223,7 +206,7 @@ export const exchanges = {
     struct({ token: uint, checkpoint }),
     optional(struct({ at: uint, signals: storedSignals })),
   ),
-  signal: exchange('signal', struct({ job: text, id: text, signalId: text, text }), isStored),
+  signal: exchange('signal', struct({ job: text, id: text, signalId: text, text }), flag),
   watch: exchange(
     'watch',
     struct({ job: text, id: text }),

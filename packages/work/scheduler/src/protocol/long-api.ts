@@ -10,7 +10,7 @@ export interface LongHistoryApi {
   /**
    * Like `enqueue`, with a payload of up to `maxRecordBytes`. `signal` is stored in the same
    * command, whether the firing is new or open. If the firing has ended, a call with a signal throws
-   * SETTEE_JOB_CONFLICT. Throws SETTEE_JOB_REFUSED if a node is of release 0.2.0 or older.
+   * SETTEE_JOB_CONFLICT.
    */
   launch(call: Call, signal?: Pick<SignalCall, 'signalId' | 'text'>): Promise<EnqueueVerdict>
   /**
@@ -26,17 +26,12 @@ export interface LongHistoryApi {
    * Resolves as soon as the firing has more than `seen` signals, and otherwise after a few seconds.
    * Undefined if the run was lost. It writes nothing.
    *
-   * It also serves the attempt of a saga. For a saga's token, a scheduler of 0.3.0 resolves with
-   * undefined at once, and an older one rejects with SETTEE_JOB_REFUSED. Neither affects the attempt
-   * or the connection, so the saga can poll with `save` instead.
+   * It also serves the attempt of a saga.
    */
   listen(token: number, seen: number): Promise<LongReceipt | undefined>
   /** Returns the summary of the last checkpoint that had one. Undefined if the run was lost. */
   readSummary(token: number): Promise<StoredSummary | undefined>
-  /**
-   * Also serves the attempt of a saga. Resolves with false if the run was lost. Throws
-   * SETTEE_JOB_REFUSED if a node is of release 0.3.0 or older.
-   */
+  /** Also serves the attempt of a saga. Resolves with false if the run was lost. */
   setAttributes(update: AttributeUpdate): Promise<boolean>
   /** Like `watch`, but returns only the result, and follows the firing across `continue`. */
   outcome(job: string, id: string): Promise<FiringOutcome | undefined>

@@ -14,7 +14,7 @@ export const maxRecordBytes = 7 * 2 ** 20
 /** The maximum total length of a firing's entries, and of its signals, in characters. */
 export const maxHistoryLength = 2 ** 27
 export const maxSummaryLength = 4096
-/** What the progress of steps may add to a summary. Release 0.3.0 has no room for it. */
+/** What the progress of steps may add to a summary. */
 export const maxProgressLength = 2 ** 19
 
 /** A checkpoint, for `append` and for the outcome of an attempt. */
@@ -105,7 +105,7 @@ export interface HistoryPage extends LongReceipt {
 
 export interface StoredSummary {
   readonly summary: string
-  /** Why a summary must not have progress yet. Empty if it may. */
+  /** Always empty. Workers of 0.4.0 read it, and report no progress if it has a text. @format */
   readonly refusal: string
 }
 

@@ -12,18 +12,10 @@ const codes = {
 
 type RefusalCause = keyof typeof codes
 
-/** Releases up to 0.3.0 send no cause. Their clients match these words, so the messages keep them. */
-const messagesOfOldReleases: Readonly<Record<RefusalCause, RegExp>> = {
-  signalLimit: /^the signals of/,
-  noModule: /^no module/,
-}
-
 export function createRefusal(cause: RefusalCause, message: string): SetteeError {
   return jobError(codes[cause], message, { details: { cause } })
 }
 
 export function isRefusal(error: unknown, cause: RefusalCause): boolean {
-  if (!isSetteeError(error, codes[cause])) return false
-  const stated = error.details['cause']
-  return stated === undefined ? messagesOfOldReleases[cause].test(error.message) : stated === cause
+  return isSetteeError(error, codes[cause]) && error.details['cause'] === cause
 }

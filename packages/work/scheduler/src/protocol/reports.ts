@@ -1,6 +1,6 @@
 /**
  * A report tells operators about a firing that has ended. It travels as a field of the JSON in the
- * last checkpoint's `trouble`, which a scheduler of 0.3.0 stores without acting on it.
+ * last checkpoint's `trouble`.
  */
 import type { Checkpoint } from './durable.ts'
 

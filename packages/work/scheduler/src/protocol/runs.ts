@@ -1,7 +1,6 @@
 /**
  * The runs of one id of a long history, and their time limits. A start asks for them with a head in
  * front of its payload. The scheduler removes the head, and writes the first entry of the history.
- * Workers of 0.3.0 refuse that entry.
  *
  *     ^{"requestHash":7,"timeoutMs":60000}     ─►     {"is":"run","number":2,"requestHash":7,…}
  */
@@ -43,7 +42,6 @@ export interface RunReceipt {
   readonly run: number
 }
 
-/** Each request throws SETTEE_JOB_REFUSED if a node is of release 0.3.0. */
 export interface RunApi {
   /** Like `launch`, for a payload with a head. */
   launchRun(call: Call, signal?: Pick<SignalCall, 'signalId' | 'text'>): Promise<RunReceipt>
@@ -53,7 +51,6 @@ export interface RunApi {
   runOutcome(job: string, id: string, run: number): Promise<FiringOutcome | undefined>
 }
 
-export const runFeature = 'a start with ifEnded, timeoutMs or flow.signalWithStart()'
 const entryPrefix = '{"is":"run",'
 
 export function addRunHead(head: RunHead, text: string, trace?: string): string {

@@ -1,8 +1,7 @@
 /**
  * The number of entries orders the checkpoints of an attempt, except those that add no entry. If
- * their order matters, the summary is a JSON object whose first member is `revision`. Release 0.3.0
- * ignores it and would store another summary than a later release, so a worker may write it only if
- * no node is older than 0.4.0. @format
+ * their order matters, the summary is a JSON object whose first member is `revision`.
+ * @format
  */
 
 /** The token of the attempt, and a number that grows with each of its summaries. */

@@ -53,11 +53,7 @@ export interface Profile {
   /** The maximum number of concurrent runs, over all handlers. */
   readonly concurrency: number
   readonly handlers: readonly Offer[]
-  /** The worker does not wait for the response to a small report before it sends the next one. */
-  readonly overlapsReports?: boolean
-  /** The worker decodes a name from `escapeJobName`, and takes tickets. Only with `overlapsReports`. */
-  readonly readsEscapedNames?: boolean
-  /** The handlers that obey `isDecision`. Only with `readsEscapedNames`. */
+  /** The handlers that obey `isDecision`. */
   readonly deciders?: readonly string[]
 }
 
@@ -210,7 +206,7 @@ export interface Call {
 }
 
 /**
- * - `unknown`: the scheduler is from an earlier release that does not report this.
+ * - `unknown`: the scheduler has not reported a verdict.
  * - `stored`: the id is new.
  * - `duplicate`: the id is known, and no difference from the first enqueue was found.
  * - `different`: the first enqueue with this id has another payload or time.
@@ -221,7 +217,7 @@ export type EnqueueVerdict = (typeof enqueueVerdicts)[number]
 
 /**
  * The reason of a run that is `lost` in a graceful shutdown. Journals store this text, and
- * schedulers of earlier releases compare it, so it must not change.
+ * the scheduler compares it, so it must not change.
  */
 export const stoppingReason = 'the run is stopped, for its application is stopping'
 export const anyHandler = '*'

@@ -91,11 +91,6 @@ export class AttemptLogs {
     }
   }
 
-  /** @deprecated Use {@link append}. */
-  take(handler: string, note: Note): void {
-    this.append(handler, note)
-  }
-
   #evictOldest(handlerLogs: HandlerLogs): void {
     const [token, page] = handlerLogs.pages.entries().next().value!
     if (page.lines.length > 0)

@@ -33,24 +33,21 @@ import { messageCatalog } from '../message-catalog.ts'
 import { checkPayload } from '../protocol/call.ts'
 import type { Offer, Profile } from '../protocol/worker-api.ts'
 import { checkExclusions, checkTiming, timetableOf } from '../time/timetable.ts'
-import { checkDeclaration, findLimitRefusal, findOwner, withOwner } from './job-access.ts'
-import { markJob, type NodeReleases } from './run-keys.ts'
+import { checkDeclaration, findOwner, withOwner } from './job-access.ts'
+import { markJob } from './run-keys.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 import { ShardCounts } from './shard-counts.ts'
 
 type Dependencies = Pick<
   SchedulerCore,
   'state' | 'roster' | 'dispatcher' | 'writer' | 'limits' | 'log' | 'now' | 'isWarming'
-> &
-  NodeReleases & { readonly isSecondary?: boolean }
+> & { readonly isSecondary?: boolean }
 
 /** A job declaration that was refused. */
 export interface Refusal {
   readonly job: string
   readonly app: string
   readonly message: string
-  /** @deprecated Use `message`. */
-  readonly sentence: string
 }
 
 const maxCalendars = 1000
@@ -280,11 +277,6 @@ export class Catalog {
     )
   }
 
-  /** @deprecated Use {@link checkJobLimit}. */
-  checkRoom(name: string): void {
-    this.checkJobLimit(name)
-  }
-
   #draftDeclared(): Content<'define'>[] {
     const members = [...this.#scheduler.roster.members.values()].sort(
       (one, other) => other.startedMs - one.startedMs,
@@ -296,7 +288,7 @@ export class Catalog {
     const refusals = new Map<string, Refusal>()
     const refuse = (job: string, app: string, error: unknown): void => {
       const message = `the declaration of job "${job}" by application "${app}" was refused: ${messageOf(error)}`
-      refusals.set(`${job}/${app}`, { job, app, message, sentence: message })
+      refusals.set(`${job}/${app}`, { job, app, message })
     }
     for (const { profile, offers, rights } of members) {
       for (const [job, offer] of offers) {
@@ -350,7 +342,7 @@ export class Catalog {
     const scheduleOwner = ownsSchedule ? findOwner(job, rights, isUnchanged) : undefined
     if (isUnchanged && JSON.stringify(scheduleOwner) === JSON.stringify(job?.policy.owner)) return
     const draft = withOwner(this.#buildDefinition(name, declared, edits, drafts), scheduleOwner)
-    drafts.set(name, markJob(draft, declarer, job?.backlog?.firings ?? [], this.#scheduler))
+    drafts.set(name, markJob(draft, job?.backlog?.firings ?? []))
   }
 
   #buildDefinition(
@@ -366,12 +358,6 @@ export class Catalog {
       applyEdits(JSON.parse(declared || '{}') as Definition, edits),
     )
     checkTiming(timing)
-    const refusal = policy.limit && findLimitRefusal(this.#scheduler, policy.limit)
-    if (refusal !== undefined) {
-      // The upgrade of a node changes no worker, so each sweep must try again.
-      this.#reconciledVersion = 0
-      throw refusal
-    }
     this.checkJobLimit(name)
     if (withFollowUpJobs(policy.next, (one) => drafts?.get(one) ?? state.jobs.get(one)).has(name)) {
       throw badOption(

@@ -203,11 +203,6 @@ export class Durables {
     this.#watches.resolve(firing)
   }
 
-  /** @deprecated Use {@link notify}. */
-  tell(firing: Firing): void {
-    this.notify(firing)
-  }
-
   sweep(nowMs: number): void {
     this.#watches.sweep(nowMs)
   }

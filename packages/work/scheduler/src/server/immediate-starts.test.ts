@@ -130,19 +130,3 @@ it('a worker stops without waiting for a lingering end', async () => {
   await cluster.countFlushes(() => void worker.stop(1000).then(() => (hasStopped = true)))
   assert.ok(hasStopped)
 })
-
-it('the end of a worker of 0.2.0 lingers only if it has no other run to report', async () => {
-  const cluster = await TestCluster.start({}, lingerMs)
-  const api = cluster.scheduler.workerApiOf('old')
-  const handlers = [{ name: 'mail', concurrency: 4, options: '{}', payload: '' }]
-  await api.join({ app: 'app', zone: '', labels: [], ageMs: 0, concurrency: 4, handlers })
-  await cluster.call('mail')
-  await cluster.call('mail')
-  const { starts } = await api.poll({ running: [], ending: [], isDraining: false })
-  const flushCounts: number[] = []
-  for (const { token } of starts) {
-    const outcomes = [{ token, kind: 'succeeded', text: '', traceId: '' } as const]
-    flushCounts.push(await cluster.countFlushes(() => void api.report({ notes: [], outcomes })))
-  }
-  assert.deepEqual(flushCounts, [1, 0])
-})

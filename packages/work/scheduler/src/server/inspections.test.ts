@@ -49,12 +49,12 @@ for (const cause of ['its worker leaves', 'its time is up', 'the scheduler stops
   })
 }
 
-it('a worker of 0.3.0, or one without the right to run the job, is not asked', async () => {
+it('an XXL-Job executor, or a worker without the right to run the job, is not asked', async () => {
   const { cluster, inspections } = await startCluster()
-  for (const id of ['old', 'denied']) await cluster.addWorker(id, { [job]: [{}, () => {}] })
+  await cluster.addWorker('denied', { [job]: [{}, () => {}] })
   const { members } = cluster.scheduler.roster
-  const { readsEscapedNames: _, ...oldProfile } = members.get('old')!.profile!
-  await cluster.scheduler.workerApiOf('old').join(oldProfile)
+  const handlers = [{ name: '*', concurrency: 1, options: '', payload: '' }]
+  await cluster.scheduler.workerApiOf('xxl').join({ ...members.get('denied')!.profile!, handlers })
   members.get('denied')!.rights = () => new Error('denied')
   cluster.scheduler.reviewRights()
   assert.deepEqual(

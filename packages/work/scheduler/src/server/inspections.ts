@@ -5,6 +5,7 @@ import type { InspectionPage } from '../protocol/inspections.ts'
 import { createRefusal } from '../protocol/refusals.ts'
 import type { Ticket } from '../protocol/worker-api.ts'
 import { takePage } from './history-pages.ts'
+import { anyHandler } from '../protocol/worker-api.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
 type Dependencies = Pick<SchedulerCore, 'state' | 'roster' | 'steadyMs'>
@@ -39,12 +40,12 @@ export class Inspections {
     this.#scheduler = scheduler
   }
 
-  /** The workers of 0.4.0 or later that may run the job, the newest process first. */
+  /** The workers that may run the job, the newest process first. XXL-Job executors cannot answer. */
   listWorkers(name: string): Member[] {
     const { state, roster } = this.#scheduler
     const job = state.jobs.get(name)
     return (job === undefined || job.version === 0 ? [] : roster.workersOf(job))
-      .filter(({ profile }) => profile!.readsEscapedNames === true)
+      .filter(({ offers }) => !offers.has(anyHandler))
       .sort((one, other) => other.startedMs - one.startedMs)
   }
 

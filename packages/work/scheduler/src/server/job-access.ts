@@ -4,12 +4,10 @@ import { policy as policies, type Content } from '../core/commands.ts'
 import { hasSchedule, timingOf, type JobOptions, type ScheduleOwner } from '../core/options.ts'
 import type { JobRights } from '../core/roster.ts'
 import type { Job, State } from '../core/state.ts'
-import { jobError } from '../errors.ts'
 import { parseJobName } from '../protocol/job-name.ts'
 import type { Limit } from '../protocol/limit.ts'
 import type { PutRequest } from '../protocol/managed.ts'
 import type { Offer } from '../protocol/worker-api.ts'
-import type { NodeReleases } from './run-keys.ts'
 
 const anonymous = 'anonymous'
 
@@ -68,13 +66,6 @@ export function requireEnqueue(rights: JobRights, job: string): void {
 /** Whoever may use a limit can also set its numbers and fill it. */
 export function findLimitDenial(rights: JobRights, { name }: Limit): Error | undefined {
   return rights('run', `limit:${name}`)
-}
-
-/** As the next leader, a node of 0.3.0 would ignore the limit. */
-export function findLimitRefusal(nodes: NodeReleases, { name }: Limit): Error | undefined {
-  const node = nodes.findEarlierNode(4)
-  if (node === undefined) return undefined
-  return jobError('SETTEE_JOB_REFUSED', `limit "${name}" needs 0.4.0 on every node, but ${node}`)
 }
 
 /** Declaring a job needs `run`. Its schedule, and each job that follows it, need `enqueue`. */

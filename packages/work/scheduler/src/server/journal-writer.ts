@@ -111,11 +111,6 @@ export class JournalWriter {
     })
   }
 
-  /** @deprecated Use {@link submit}. */
-  ask<K extends Kind>(kind: K, content: Content<K>): Promise<number> {
-    return this.submit(kind, content)
-  }
-
   /**
    * Resolves when all decisions so far are applied.
    *
@@ -140,11 +135,6 @@ export class JournalWriter {
   isProposed<K extends Kind>(kind: K, predicate: (content: Content<K>) => boolean): boolean {
     const matches = (one: Command) => one.kind === kind && predicate(one.content as Content<K>)
     return this.#proposedBatches.values().some(({ commands }) => commands.some(matches))
-  }
-
-  /** @deprecated Use {@link isProposed}. */
-  isTaken<K extends Kind>(kind: K, predicate: (content: Content<K>) => boolean): boolean {
-    return this.isProposed(kind, predicate)
   }
 
   /**

@@ -12,13 +12,7 @@ import { jobError } from '../errors.ts'
 import { maxHistoryLength, maxRecordBytes } from '../protocol/long-history.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
-export interface AdmissionDependencies extends Pick<
-  SchedulerCore,
-  'state' | 'limits' | 'writer' | 'steadyMs'
-> {
-  /** Describes a node of the cluster that cannot read the commands of long histories. */
-  readonly findEarlierNode: (minor?: number) => string | undefined
-}
+export type AdmissionDependencies = Pick<SchedulerCore, 'state' | 'limits' | 'writer' | 'steadyMs'>
 
 /** What a command adds when it is applied. */
 export interface Cost {
@@ -40,18 +34,6 @@ export class LongAdmission {
   get signalLimits(): SignalLimits {
     const { maxUnseenSignals = defaultLongLimits.maxUnseenSignals } = this.#scheduler.limits
     return { maxUnseen: maxUnseenSignals, maxLength: maxHistoryLength }
-  }
-
-  /** After the first command, the journal already needs the new release, so nothing is checked. */
-  findEarlierNode(): string | undefined {
-    return this.#scheduler.state.long === undefined ? this.#scheduler.findEarlierNode() : undefined
-  }
-
-  /** Throws SETTEE_JOB_REFUSED. */
-  requireNewNodes(): void {
-    const node = this.findEarlierNode()
-    if (node !== undefined)
-      throw jobError('SETTEE_JOB_REFUSED', `workflows need 0.3.0 on every node, but ${node}`)
   }
 
   /** Returns why the histories cannot take `sizeBytes` more, or an empty string if they can. */

@@ -23,7 +23,6 @@ export interface AttemptDependencies extends Pick<
   SchedulerCore,
   'state' | 'roster' | 'writer' | 'log' | 'now' | 'steadyMs'
 > {
-  readonly findEarlierNode: (minor?: number) => string | undefined
   readonly eviction: Pick<Eviction, 'load' | 'loadSignals' | 'recall'>
   readonly durables: {
     readHistory(firing: Firing): Promise<{ readonly signals: readonly StoredSignal[] }>
@@ -90,7 +89,7 @@ export class LongAttempts {
 
   readSummary(worker: string, token: number): StoredSummary | undefined {
     const memory = this.#findLongRun(worker, token)?.firing.memory
-    return memory && { summary: memory.summary, refusal: this.#scheduler.findEarlierNode(4) ?? '' }
+    return memory && { summary: memory.summary, refusal: '' }
   }
 
   /**

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { ByteWriter } from '@settee/wire/internal'
-import { writeSnapshot } from '../core/snapshot.ts'
 import type { Firing } from '../core/state.ts'
 import { endedProblem, never, watchWaitMs } from '../protocol/durable.ts'
 import { type Effect } from '../protocol/long-history.ts'
@@ -39,27 +37,6 @@ it("an empty payload does not become the job's payload", async () => {
   await long.scheduler.catalog.edit(job, { payload: '"outline"' })
   await long.launch('a', '')
   assert.equal(long.attempts.get('a')!.start.payload, '')
-})
-
-it('while a node is of an earlier release, nothing is written that it cannot read', async () => {
-  const long = await LongCluster.start()
-  const { longHistories, state } = long.scheduler
-  const versionOfSnapshot = (): number => {
-    const writer = new ByteWriter()
-    writeSnapshot(writer, state)
-    return writer.bytes()[0]! + 1
-  }
-  long.cluster.earlierNode = 'the node b:1 is of release 0.2.0'
-  const refusal = { ...codes('REFUSED'), message: /^workflows need .* b:1/ }
-  const { lastIndex } = long.cluster.journal.stats()
-  await assert.rejects(long.launch('a'), refusal)
-  await assert.rejects(long.cluster.call(job), refusal)
-  await assert.rejects(longHistories.staging.stage(job, 's', 'text'), refusal)
-  await longHistories.staging.unstage(job, 's')
-  assert.deepEqual([long.cluster.journal.stats().lastIndex, versionOfSnapshot()], [lastIndex, 1])
-  long.cluster.earlierNode = undefined
-  await long.launch('a')
-  assert.equal(versionOfSnapshot(), 2)
 })
 
 it('effects apply once, also if an append is repeated with more entries and effects', async () => {

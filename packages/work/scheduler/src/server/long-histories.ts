@@ -13,7 +13,7 @@ import { findLatestRun } from '../core/run-numbers.ts'
 import { resolveText } from '../core/staging.ts'
 import type { Firing } from '../core/state.ts'
 import { badOption, jobError, movedError } from '../errors.ts'
-import { hasAttributes, keepAttributes, type AttributeUpdate } from '../protocol/attributes.ts'
+import { keepAttributes, type AttributeUpdate } from '../protocol/attributes.ts'
 import { checkCall, checkId } from '../protocol/call.ts'
 import { maxEntryBytes, type SignalCall } from '../protocol/durable.ts'
 import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
@@ -23,7 +23,7 @@ import { isStaged, parseMark, replyPrefix } from '../protocol/marked-text.ts'
 import { createRefusal } from '../protocol/refusals.ts'
 import { isRestart, readRunFacts, readRunHead } from '../protocol/runs.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
-import { requireAttributeSupport, updateAttributes } from './attribute-updates.ts'
+import { updateAttributes } from './attribute-updates.ts'
 import { ignoreLostHistory } from './eviction/failures.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
 import { Inspections } from './inspections.ts'
@@ -105,13 +105,11 @@ export class LongHistories {
   ): Promise<EnqueueVerdict> {
     const { state, immediateStarts, now } = this.#scheduler
     const { job, id: key, payload, trace, delayMs, priority } = call
-    if (hasAttributes(trace)) requireAttributeSupport(this.#scheduler)
     checkLongText(`the payload of job "${job}"`, payload)
     const content = signal && this.#toContent(signal, false)
     const sizeBytes = Buffer.byteLength(payload) + Buffer.byteLength(signal?.text ?? '')
     if (measureBytes([call, signal]) > maxEncodedBytes)
       throw jobError('SETTEE_JOB_TOO_LARGE', `payload and signal exceed ${maxEncodedBytes} bytes`)
-    this.admission.requireNewNodes()
     const recalling = this.#scheduler.eviction.recall(job, key)
     const mayRestart = isRestart(payload)
     if (recalling !== undefined) await (mayRestart ? recalling.catch(ignoreLostHistory) : recalling)
@@ -139,7 +137,6 @@ export class LongHistories {
   /** Returns what {@link launch} would return now, without storing anything. */
   check({ job, id, payload }: Call): EnqueueVerdict {
     const { state } = this.#scheduler
-    this.admission.requireNewNodes()
     return judgeStart(state, job, id, resolveText(state, job, payload))
   }
 
@@ -159,7 +156,6 @@ export class LongHistories {
     const recalling = this.#scheduler.eviction.recall(job, key, 0)
     if (recalling !== undefined) await recalling
     if (!state.durables.has(name)) await durables.find(job, key)
-    this.admission.requireNewNodes()
     if (this.#isKnown(job, key, content)) return false
     const findShortage = (): string => this.#findSignalShortage(name, content)
     const shortage = findShortage() && (await this.admission.confirmShortage(findShortage))
@@ -197,7 +193,6 @@ export class LongHistories {
     if (isErased(ended)) throw refuse('its data was erased')
     if (ended.memory.isContinued) throw refuse('it has continued as new')
     if (isInProgress(state, ended)) throw refuse('it has not ended')
-    this.admission.requireNewNodes()
     const { payload, entries, signals: stored } = await durables.readHistory(ended)
     if ((readRunFacts(entries)?.number ?? 1) < (findLatestRun(state, job.name, key) ?? 1))
       throw refuse('the id has a later run')

@@ -67,14 +67,12 @@ describe('a request', () => {
     await assert.rejects(send({ text: '' }), { code: 'SETTEE_JOB_CLOSED' })
   })
 
-  it('is refused without the right, with a wrong key, and beside an earlier node', async () => {
+  it('is refused without the right, and with a wrong key', async () => {
     const { long, send } = await start()
     const denial = jobError('SETTEE_JOB_REFUSED', 'denied')
     const stranger = createAnswerer(long.scheduler, 'bob', () => denial)
     await assert.rejects(async () => stranger.request({ ...call, text: '' }), denial)
     await assert.rejects(send({ key: 'other' }), { code: 'SETTEE_JOB_BAD_OPTION' })
-    long.cluster.earlierNode = 'node b has 0.3.0'
-    await assert.rejects(send(), { details: { cause: 'earlierNode' } })
     assert.deepEqual(long.signalsOf('a'), [])
   })
 

@@ -11,11 +11,10 @@ import { keyOfAnswer, keyOfRequest } from '../protocol/requests.ts'
 import type { RequestCall, RequestState } from '../protocol/requests.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import { checkLongJob } from './long-effects.ts'
-import { requireFeature, type ClusterNodes } from './new-features.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 import { Waits } from './waits.ts'
 
-interface Dependencies extends ClusterNodes, Pick<SchedulerCore, 'state' | 'steadyMs' | 'writer'> {
+interface Dependencies extends Pick<SchedulerCore, 'state' | 'steadyMs' | 'writer'> {
   readonly eviction: Pick<Eviction, 'recall'>
 }
 
@@ -62,7 +61,6 @@ export class LongRequests {
     } else if (firing ? hasLostRequestIds(firing) : state.recentCalls.find(name) !== undefined) {
       if ((await this.#recoverKeys(call, firing)).has(key)) return this.#find(call)
     }
-    requireFeature(this.#scheduler, 'a request to a workflow')
     // The wait begins first, so that it cannot miss the answer.
     const answering = this.#wait(name, call)
     if (!(await this.#store({ job, id, signalId: key, text }))) return this.#find(call)

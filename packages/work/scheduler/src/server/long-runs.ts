@@ -9,15 +9,14 @@ import {
 import { checkId } from '../protocol/call.ts'
 import type { LongHistoryApi } from '../protocol/long-api.ts'
 import type { FiringOutcome } from '../protocol/long-history.ts'
-import { readRunFacts, readRunHead, runFeature } from '../protocol/runs.ts'
+import { readRunFacts, readRunHead } from '../protocol/runs.ts'
 import type { RunApi, RunFacts, RunReceipt } from '../protocol/runs.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import { ignoreLostHistory } from './eviction/failures.ts'
 import { checkLongJob } from './long-effects.ts'
-import { requireFeature, type ClusterNodes } from './new-features.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
-interface Dependencies extends ClusterNodes, Pick<SchedulerCore, 'state' | 'writer'> {
+interface Dependencies extends Pick<SchedulerCore, 'state' | 'writer'> {
   readonly eviction: Pick<Eviction, 'recall'>
 }
 type Histories = Pick<LongHistoryApi, 'launch' | 'outcome'>
@@ -52,7 +51,6 @@ export class LongRuns implements RunApi {
   /** Returns undefined if there is nothing to wait for, so that no later request overtakes a start. */
   prepare(job: string, key: string, mayRestart: boolean): Promise<void> | undefined {
     const { state, writer } = this.#scheduler
-    requireFeature(this.#scheduler, runFeature)
     if (!state.hasRuns) writer.decide('prepareRun', { job, key, wasUsed: false, latest: undefined })
     const name = callName(job, key)
     if (mayRestart && !this.#lookups.has(name) && !isLatestRunRecent(state, job, key))

@@ -30,7 +30,6 @@ export class LongStaging {
     checkId(stageId)
     checkId(job)
     checkLongText('a staged text', text)
-    this.#admission.requireNewNodes()
     const stageKey = stageKeyOf(job, stageId)
     const sizeBytes = Buffer.byteLength(text)
     const findShortage = (): string =>
@@ -46,7 +45,6 @@ export class LongStaging {
   async unstage(job: string, stageId: string): Promise<void> {
     checkId(stageId)
     checkId(job)
-    if (this.#admission.findEarlierNode() !== undefined) return
     await this.#scheduler.writer.submit('unstage', { stageKey: stageKeyOf(job, stageId) })
   }
 

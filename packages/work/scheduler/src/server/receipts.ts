@@ -8,16 +8,13 @@ import { isErased } from '../core/erase.ts'
 import { payloadLengthOf } from '../core/eviction/stored-rows.ts'
 import { findFiring, toEndedPayload } from '../core/ended-lists.ts'
 import type { Firing, State } from '../core/state.ts'
-import { hasAttributes } from '../protocol/attributes.ts'
 import { hasLongHistory } from '../protocol/job-name.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
-import { requireAttributeSupport } from './attribute-updates.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import type { LongHistories } from './long-histories.ts'
-import type { NodeReleases } from './run-keys.ts'
 import type { Claim, SchedulerCore } from './scheduler-core.ts'
 
-interface Dependencies extends Pick<SchedulerCore, 'state' | 'enqueue'>, NodeReleases {
+interface Dependencies extends Pick<SchedulerCore, 'state' | 'enqueue'> {
   readonly eviction: Pick<Eviction, 'recall'>
   readonly longHistories: Pick<LongHistories, 'launch' | 'check'>
 }
@@ -38,7 +35,6 @@ export class Receipts {
   async enqueue(call: Call, claim?: Claim): Promise<EnqueueVerdict> {
     const { state, longHistories } = this.#scheduler
     if (hasLongHistory(call.job)) return longHistories.launch(call, undefined, 'call', claim)
-    if (hasAttributes(call.trace)) requireAttributeSupport(this.#scheduler)
     const { lastFiringId } = state
     const id = await this.#scheduler.enqueue(call, 'call', claim)
     if (id <= lastFiringId || id <= this.#lastStoredId) {

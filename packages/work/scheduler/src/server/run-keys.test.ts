@@ -24,11 +24,10 @@ for (const [job, id, isUpgraded, key] of [
 ] as const) {
   it(`a run that began ${isUpgraded ? 'after' : 'before'} the upgrade keeps the key ${key}`, async () => {
     const cluster = await TestCluster.start()
-    cluster.earlierNode = isUpgraded ? undefined : 'the node b is of release 0.3.0'
+    if (!isUpgraded) await cluster.storeOldCall(job, id)
     const keys = await addWorker(cluster, job)
-    await cluster.call(job, { id })
+    await (isUpgraded ? cluster.call(job, { id }) : cluster.pass(0))
     assert.deepEqual(keys, [key])
-    cluster.earlierNode = undefined
     await cluster.scheduler.catalog.edit(job, { maxAttempts: 9 })
     await cluster.restart()
     await cluster.pass(40_000)
@@ -36,15 +35,13 @@ for (const [job, id, isUpgraded, key] of [
   })
 }
 
-for (const [earlierNode, key] of [
-  ['the node b is of release 0.3.0', 'job 扣/a/0'],
-  [undefined, 'job %E6%89%A3/a/0'],
+for (const [isOld, key] of [
+  [true, 'job 扣/a/0'],
+  [false, 'job %E6%89%A3/a/0'],
 ]) {
   it(`a run that was enqueued before its job was declared gets the key ${key}`, async () => {
     const cluster = await TestCluster.start()
-    cluster.earlierNode = earlierNode
-    await cluster.call('扣', { id: 'a' })
-    cluster.earlierNode = undefined
+    await (isOld ? cluster.storeOldCall('扣', 'a') : cluster.call('扣', { id: 'a' }))
     const keys = await addWorker(cluster, '扣')
     await cluster.pass(40_000)
     assert.deepEqual(keys, [key, key])

@@ -1,26 +1,20 @@
 /**
  * Decides which runs of ordinary jobs get the keys of protocol/header-keys.ts. A worker joins the
- * name and the id that it is sent, so workers of all releases arrive at the same key.
- *
- * Nothing is marked beside a node of 0.3.0, which as the next leader would send the plain form.
+ * name and the id that it is sent.
  */
 import { policy as policies, type Content } from '../core/commands.ts'
 import { keyOf, type Firing } from '../core/state.ts'
 import { readHeaders } from '../protocol/attributes.ts'
 import { escapeJobName, fitsHeader, toHeaderKey } from '../protocol/header-keys.ts'
 import { parseJobName } from '../protocol/job-name.ts'
-import type { Call, Profile, Start } from '../protocol/worker-api.ts'
-
-export interface NodeReleases {
-  readonly findEarlierNode: (minor: number) => string | undefined
-}
+import type { Call, Start } from '../protocol/worker-api.ts'
 
 /** It is among the trace headers of a firing, which follow-up jobs inherit. @format */
 const markHeader = 'settee-header-key'
 
 /** Returns the trace to store with a new firing. */
-export function markFiring({ job, id, trace }: Call, nodes: NodeReleases): string {
-  if (!needsMark(job, job, nodes) && !needsMark(job, id, nodes)) return trace
+export function markFiring({ job, id, trace }: Call): string {
+  if (!needsMark(job, job) && !needsMark(job, id)) return trace
   return JSON.stringify({ ...readHeaders(trace), [markHeader]: '1' })
 }
 
@@ -29,14 +23,8 @@ export function markFiring({ job, id, trace }: Call, nodes: NodeReleases): strin
  * @param waiting the firings that were enqueued before this declaration. One of an earlier release
  *   may have run with the plain key, if the state is from a backup.
  */
-export function markJob(
-  draft: Content<'define'>,
-  declarer: Profile,
-  waiting: Iterable<Firing>,
-  nodes: NodeReleases,
-): Content<'define'> {
-  const isNew = draft.version === 0 && declarer.readsEscapedNames === true
-  if (!isNew || !needsMark(draft.job, draft.job, nodes)) return draft
+export function markJob(draft: Content<'define'>, waiting: Iterable<Firing>): Content<'define'> {
+  if (draft.version !== 0 || !needsMark(draft.job, draft.job)) return draft
   if (![...waiting].every(hasMark)) return draft
   return { ...draft, policy: policies.share({ ...draft.policy, hasHeaderKeys: true }) }
 }
@@ -54,8 +42,8 @@ function hasMark({ trace }: Firing): boolean {
   return markHeader in readHeaders(trace)
 }
 
-function needsMark(job: string, text: string, nodes: NodeReleases): boolean {
-  return !fitsHeader(text) && isOrdinary(job) && nodes.findEarlierNode(4) === undefined
+function needsMark(job: string, text: string): boolean {
+  return !fitsHeader(text) && isOrdinary(job)
 }
 
 function isOrdinary(job: string): boolean {

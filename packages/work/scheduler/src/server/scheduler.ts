@@ -27,7 +27,7 @@ import { findIdShortage, totalShortageOf, shortageOf, type Limits } from '../cor
 import { Planner } from '../core/planner.ts'
 import { allRights, Roster } from '../core/roster.ts'
 import { type Firing, type Job, type State, type StateListener } from '../core/state.ts'
-import { jobError, movedError, sharedIdError } from '../errors.ts'
+import { jobError, movedError } from '../errors.ts'
 import { measureScheduler, type Measures } from '../metrics.ts'
 import { checkCall } from '../protocol/call.ts'
 import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
@@ -62,8 +62,6 @@ export type SchedulerContext = Pick<
   'clock' | 'random' | 'log' | 'meter' | 'replicate'
 > &
   Partial<Pick<AppContext, 'access'>> & {
-    /** Describes a node of the cluster that is older than release 0.MINOR.0; by default 0.3.0. */
-    readonly findEarlierNode?: (minor?: number) => string | undefined
     readonly partitioning?: Partitioning
     /** Returns the table for waiting firings. Without one, they all stay in memory. */
     readonly openRows?: (replica: Replica<never, unknown>) => RowStore | undefined
@@ -109,7 +107,6 @@ export class Scheduler {
   readonly catalog = new Catalog(this)
   readonly durables: Durables = new Durables(this)
   readonly longHistories: LongHistories = new LongHistories(this)
-  readonly findEarlierNode: (minor?: number) => string | undefined
   readonly receipts = new Receipts(this)
   readonly openWork: OpenWork = new OpenWork(this)
   readonly eviction: Eviction
@@ -120,18 +117,14 @@ export class Scheduler {
   readonly managedJobs = new ManagedJobs(this)
   /** Whether this is a partition other than 0, which gets its job definitions from that one. */
   readonly isSecondary: boolean
-  partitioning?: PartitionHooks
+  readonly partitioning: PartitionHooks
   /** Closes the connections that were accepted while there was only one partition. */
   disconnectClients?: () => void
   /** The handlers that other partitions can call, by a name such as `saga.list`. */
   readonly services = new Map<string, (request: never) => unknown>()
-  /** @deprecated Use `state.listeners`. */
-  partitionObserver?:
-    | (Required<Pick<StateListener, 'onJob' | 'onMessage'>> & { onLayout(): void })
-    | undefined
   dispatcher!: Dispatcher
   #planner!: Planner
-  #findPeers: Partitioning['findPeers']
+  readonly #findPeers: Partitioning['findPeers']
   readonly #workers = new WorkerRegistry(this)
   readonly #measures: Measures
   readonly #access: Access
@@ -154,7 +147,6 @@ export class Scheduler {
       meter,
       replicate,
       access = openAccess,
-      findEarlierNode,
       openRows,
       partitioning = singlePartition,
     }: SchedulerContext,
@@ -165,7 +157,6 @@ export class Scheduler {
     this.disconnectClients = () => partitioning.disconnectClients?.()
     this.#findPeers = () => partitioning.findPeers()
     this.isSecondary = partitioning.index > 0
-    this.findEarlierNode = findEarlierNode ?? (() => undefined)
     const machine = createMachine(limits.rememberedCalls)
     this.clock = clock
     this.random = random
@@ -184,7 +175,6 @@ export class Scheduler {
       store: openRows?.(replica),
       tuning: limits.evictionTuning,
       meter: sharedMeter,
-      findEarlierNode: this.findEarlierNode,
       rowHolders: this.rowHolders,
       onLoaded: this.#onLoaded,
     })
@@ -221,7 +211,6 @@ export class Scheduler {
     this.dispatcher = new Dispatcher({
       ...ports,
       permits: this.permits.runs,
-      hasEarlierNode: () => this.findEarlierNode(4) !== undefined,
       isLoaded: (one) => this.eviction.isLoaded(one),
     })
     this.#steadyBaseMs = state.steadyMs - Math.floor(this.clock.monotonic())
@@ -264,30 +253,6 @@ export class Scheduler {
     }
   }
 
-  /** @deprecated Use {@link workerApiOf}. */
-  deskOf(worker: string, silenceMs?: number): WorkerApi {
-    return this.workerApiOf(worker, silenceMs)
-  }
-
-  /** @deprecated Use {@link peers}. */
-  get partitionPeers(): PartitionPeers | undefined {
-    return this.#findPeers()
-  }
-
-  set partitionPeers(peers: PartitionPeers | undefined) {
-    this.#findPeers = () => peers
-  }
-
-  /** @deprecated Use {@link writer}. */
-  get rounds(): JournalWriter {
-    return this.writer
-  }
-
-  /** @deprecated Use {@link attemptLogs}. */
-  get notebook(): AttemptLogs {
-    return this.attemptLogs
-  }
-
   /** Call this when the rights of a worker may have changed. Running attempts continue. */
   reviewRights(): void {
     this.roster.version++
@@ -319,7 +284,7 @@ export class Scheduler {
       return idOfCall(state, name, key)!
     }
     checkCall(call)
-    // The command recognises only the most recent ids, because nodes of 0.2.0 apply it too.
+    // The command recognises only the most recent ids, so that all nodes decide alike.
     const existingId = idOfCall(state, name, key)
     if (existingId !== undefined) return existingId
     try {
@@ -341,17 +306,15 @@ export class Scheduler {
         cause,
         key,
         payload,
-        trace: markFiring(call, this),
+        trace: markFiring(call),
         at,
         priority,
       }
       const { isSibling } = parseJobName(name)
-      const earlierNode = isSibling ? this.findEarlierNode(4) : undefined
-      const kind = isSibling && earlierNode === undefined ? 'callSibling' : 'call'
+      const kind = isSibling ? 'callSibling' : 'call'
       const id = await this.immediateStarts.submit(kind, content, claim)
       if (id === 0) throw movedError(key)
-      if (earlierNode === undefined || idOfCall(state, name, key) !== undefined) return id
-      throw sharedIdError(call, earlierNode)
+      return id
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_JOB_FULL')) throw error
       return await this.#refuseUnlessStored(call, error)
@@ -470,10 +433,7 @@ export class Scheduler {
       this.#planner.plan(job)
       this.dispatcher.review(job)
       this.managedJobs.review(job)
-      this.partitionObserver?.onJob(job)
     },
-    onMessage: (name) => this.partitionObserver?.onMessage(name),
-    onLayoutApplied: () => this.partitionObserver?.onLayout(),
     onCursor: (job) => this.#planner.plan(job),
     onFiring: (firing) => {
       this.#planner.defer(firing)

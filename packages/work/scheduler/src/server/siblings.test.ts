@@ -11,7 +11,6 @@ import type { Call } from '../protocol/worker-api.ts'
 import { createMachine } from './machine.ts'
 
 const [eu, us] = ['invoice@eu', 'invoice@us']
-const earlierNode = 'the node b is of release 0.3.0'
 const defaults = { payload: '', trace: '', at: 0, priority: 0 }
 
 function callOf(job: string, id: string, delayMs = 0): Call {
@@ -67,29 +66,12 @@ it('an id in an old snapshot belongs to its own job, or to all once its firing i
   assert.deepEqual(idsOf('k2'), [2, 3])
 })
 
-it('a shared id is refused beside an earlier node, and accepted after its upgrade', async () => {
-  const cluster = await TestCluster.start()
-  const ran = await addWorker(cluster)
-  cluster.earlierNode = earlierNode
-  const call = (job: string) => cluster.call(job, { id: 'a' })
-  await Promise.all([
-    call(eu),
-    assert.rejects(call(us), { code: 'SETTEE_JOB_REFUSED', message: /need 0.4.0/ }),
-  ])
-  assert.equal(cluster.scheduler.state.recentCalls.get('invoice@/a'), 1)
-  cluster.earlierNode = undefined
-  assert.deepEqual([await call(eu), await call(us)], [1, 2])
-  assert.equal(ran.length, 2)
-})
-
 it('evicted firings with the same id stay apart', async () => {
   const cluster = await TestCluster.start({ evictAfterMs: 1000, maxEvicted: 10 })
   const ran = await addWorker(cluster)
-  const enqueue = (job: string) => cluster.scheduler.receipts.enqueue(callOf(job, 'a', hourMs))
-  cluster.earlierNode = earlierNode
   for (const [i, job] of [eu, us].entries()) {
-    assert.equal(await enqueue(job), 'stored')
-    cluster.earlierNode = undefined
+    if (job === eu) await cluster.storeOldCall(job, 'a', cluster.scheduler.now + hourMs)
+    else assert.equal(await cluster.scheduler.receipts.enqueue(callOf(job, 'a', hourMs)), 'stored')
     await cluster.pass(5000)
     assert.equal(cluster.scheduler.state.stubs.size, i + 1)
   }
@@ -107,11 +89,8 @@ it('after a growth, an id stays in its partition, and a sibling gets it in the n
   const main = all.clusters[0]!
   await addWorker(main)
   const ids = ['old', 'new'].map((prefix) => findId('invoice@', [1], prefix))
-  main.earlierNode = earlierNode
-  for (const id of ids) {
-    await main.call(eu, { id })
-    main.earlierNode = undefined
-  }
+  await main.storeOldCall(eu, ids[0]!)
+  await main.call(eu, { id: ids[1]! })
   await all.grow(2)
   await all.pass(2000)
   for (const id of ids) {

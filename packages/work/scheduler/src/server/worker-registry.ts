@@ -396,13 +396,9 @@ export class WorkerRegistry {
   }
 }
 
-/**
- * Whether a late response to a report delays nothing in the worker. A worker of release 0.2.0 holds
- * back its next report, but has none to send until a later flush has given it another run.
- */
+/** Whether a late response to a report delays nothing in the worker. */
 function canWait(member: Member | undefined): boolean {
-  if (member === undefined || member.isDraining) return false
-  return member.profile?.overlapsReports === true || member.runs.size === 0
+  return member !== undefined && !member.isDraining
 }
 
 /**

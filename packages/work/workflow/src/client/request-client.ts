@@ -5,7 +5,6 @@ import { badInput, DurableLink, hasCause, unlessAborted } from '@settee/durable/
 import type { Definition, DurableKind } from '@settee/durable/internal/client'
 import { currentContext, isSetteeError } from '@settee/kit/internal'
 import { messageOf, type SetteeError } from '@settee/kit/internal'
-import { isUnknownRequest } from '@settee/scheduler/internal/durable'
 import { jobError, keyOfRequest, requestKeyLength } from '@settee/scheduler/internal/long-history'
 import { longHistoryOf, type LongHistoryApi } from '@settee/scheduler/internal/long-history'
 import type { RequestCall, RequestState } from '@settee/scheduler/internal/long-history'
@@ -175,10 +174,6 @@ function throwUnconfirmed(cause: unknown): never {
 }
 
 function explain(cause: unknown, requestId: string): unknown {
-  if (isUnknownRequest(cause)) {
-    const message = 'request() needs a control plane of 0.4.0 or later'
-    return workflowError('SETTEE_WORKFLOW_UNSUPPORTED', message, { cause })
-  }
   if (!isSetteeError(cause, 'SETTEE_JOB_UNCONFIRMED')) return cause
   const message = `${cause.message}; repeat the request with the requestId "${requestId}"`
   return jobError('SETTEE_JOB_UNCONFIRMED', message, { cause, details: { requestId } })

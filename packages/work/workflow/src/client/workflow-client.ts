@@ -166,7 +166,7 @@ export class WorkflowClient {
         delayMs: 0,
         priority: 0,
       }
-      const { trace } = await this.#client.addAttributes(call, options.orStart?.attributes)
+      const { trace } = this.#client.addAttributes(call, options.orStart?.attributes)
       return attachRestart(text, job, payload, run!, trace)
     }
     const target: RequestTarget = {
@@ -267,7 +267,7 @@ export class WorkflowClient {
         const call =
           options?.attributes === undefined
             ? plain
-            : await this.#client.addAttributes(plain, options.attributes)
+            : this.#client.addAttributes(plain, options.attributes)
         return { ...call, payload: runStart ? await runStart.prepare(call, payload) : payload }
       },
       send: async (call) => {
@@ -317,12 +317,8 @@ export class WorkflowClient {
       throw badInput(workflowKind, 'run must be a whole number from 1')
     const { job } = definitionOf(workflow)
     const querying = this.#client.link.query('status()', job, 'status', { id, run })
-    const { run: answered, ...status } = (await querying) as StatusResponse & { run?: number }
-    if (answered === run) return status
-    throw workflowError(
-      'SETTEE_WORKFLOW_UNSUPPORTED',
-      'the option run needs a control plane of 0.4.0 or later',
-    )
+    const { run: _, ...status } = (await querying) as StatusResponse & { run?: number }
+    return status
   }
 }
 

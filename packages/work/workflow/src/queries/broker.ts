@@ -100,7 +100,7 @@ class QueryBroker {
     const firing = await this.#find(query)
     if (this.#lacksWorker(query, firing)) {
       const { version } = splitName(firing.job)
-      const message = `${subject} has version ${version}, which no worker of 0.4.0 or later orchestrates`
+      const message = `${subject} has version ${version}, which no worker orchestrates`
       throw refuseQuery('noWorker', message)
     }
     if (!hasBegun(firing)) {

@@ -9,12 +9,7 @@ import {
   systemClock,
   traceWork,
 } from '@settee/kit/internal'
-import {
-  configOf,
-  encodeJobTrace,
-  isRefusal,
-  isUnknownRequest,
-} from '@settee/scheduler/internal/durable'
+import { configOf, encodeJobTrace, isRefusal } from '@settee/scheduler/internal/durable'
 import { inspect } from '@settee/scheduler/internal/inspections'
 import { checkOptions } from '../check-options.ts'
 import { checkMessageValue } from '../client/message-value.ts'
@@ -86,8 +81,8 @@ export class QueryClient {
       try {
         return await inspect(ctx, job, id, JSON.stringify({ ...question, run }))
       } catch (cause) {
-        if (isUnknownRequest(cause) || isRefusal(cause, 'noModule')) {
-          const message = 'query() needs a control plane of 0.4.0 or later with the workflow module'
+        if (isRefusal(cause, 'noModule')) {
+          const message = 'query() needs a control plane with the workflow module'
           throw workflowError('SETTEE_WORKFLOW_UNSUPPORTED', message, { cause })
         }
         const isOutage =

@@ -161,11 +161,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   async #saveProgress(): Promise<void> {
     const instance = this.#instance
     this.#steps.onProgressSaving()
-    if (!instance.history.features.includes('progress')) {
-      const { refusal } = await this.#channel.readSummary()
-      if (refusal !== '') return this.#steps.refuseProgress(refusal)
-      instance.useFeature('progress')
-    }
+    if (!instance.history.features.includes('progress')) instance.useFeature('progress')
     await (instance.unsaved.isEmpty ? this.store.append(emptyBatch) : this.store.save())
   }
 

@@ -25,8 +25,8 @@ export function describeInterruption({ begin, progress }: RecordedAttempt): Outc
 export async function restoreProgress(history: History, channel: HistoryChannel): Promise<void> {
   const interrupted = history.open.values().filter(hasOpenAttempt).toArray()
   if (interrupted.length === 0) return
-  const { summary, refusal } = await channel.readSummary()
-  if (summary === '') channel.log('warn', `the newest progress cannot be read: ${refusal}`)
+  const { summary } = await channel.readSummary()
+  if (summary === '') channel.log('warn', 'the newest progress cannot be read')
   const { progress } = decodeSummary(summary)
   for (const operation of interrupted) {
     const reported = findReported(operation, progress)

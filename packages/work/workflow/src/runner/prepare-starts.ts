@@ -1,4 +1,4 @@
-/** Asks the control plane before a turn's starts with a head are recorded, because 0.3.0 would misread them. */
+/** Lets the scheduler find the latest run of each id, before a turn's starts with a head are recorded. */
 import { accessDeniedCode } from '@settee/bolt/internal'
 import type { Problem } from '@settee/durable/internal/core'
 import { isSetteeError, messageOf } from '@settee/kit/internal'

@@ -118,16 +118,6 @@ export class StepCalls {
     this.#nextSaveMs = this.#channel.clock.monotonic() + progressIntervalMs
   }
 
-  /** Stops the steps that have reported with an incident, except those that must not run again. */
-  refuseProgress(reason: string): void {
-    const message = `step.report() needs 0.4.0 on every node, but ${reason}`
-    for (const [step, { operation, code }] of this.#cancellable) {
-      if (operation.attempts.at(-1)!.progress === undefined) continue
-      if (code.ifInterrupted === 'fail') step.log(message)
-      else this.running.fail(step, workflowError('SETTEE_WORKFLOW_UNSUPPORTED', message))
-    }
-  }
-
   /** The function may report before `running.start` has returned. */
   #run(step: RunningStep, call: Call): unknown {
     this.#cancellable.set(step, call)

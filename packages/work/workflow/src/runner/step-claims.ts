@@ -2,7 +2,6 @@
 import type { Problem } from '@settee/durable/internal/core'
 import type { AttemptChannel, HistoryStore } from '@settee/durable/internal/runner'
 import { isSetteeError } from '@settee/kit/internal'
-import { isUnknownRequest } from '@settee/scheduler/internal/durable'
 import { maxStepClaims, type PermitApi } from '@settee/scheduler/internal/long-history'
 import type { LimitedStep } from '../core/limited-steps.ts'
 import type { Limits } from '../core/limits.ts'
@@ -112,11 +111,7 @@ export class StepClaims {
     } catch (error) {
       if (!isSetteeError(error)) throw error
       if (error.retryable || error.code === 'SETTEE_JOB_CLOSED') this.#pause(failurePauseMs)
-      else if (steps.length > 0) {
-        const isOld = isUnknownRequest(error)
-        const why = isOld ? 'limits need a control plane of 0.4.0 or later' : error.message
-        this.#refuse(steps.at(-1)!, why)
-      }
+      else if (steps.length > 0) this.#refuse(steps.at(-1)!, error.message)
     }
     if (attempt.stopReason !== undefined) throw attempt.stopReason
   }

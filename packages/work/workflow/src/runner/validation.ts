@@ -10,7 +10,7 @@ export interface Validated {
   readonly problem?: string | undefined
 }
 
-/** What follows the input in the payload of a later generation. Release 0.3.0 ignores it. @format */
+/** What follows the input in the payload of a later generation. @format */
 export interface Handover {
   /** The input is an output of the schema. */
   readonly isParsed: boolean

@@ -3,7 +3,7 @@
  * are then counted and shown with their worst status.
  */
 import type { ApiCall } from '@settee/boot/internal'
-import { hasProblem, isWorse, statuses, statusFields, type Status } from '../../statuses.ts'
+import { hasProblem, isWorse, statuses, type Status } from '../../statuses.ts'
 import { compareJobs } from '../queries.ts'
 import { mergeJobs } from './merge.ts'
 import { describeGaps, type Scope } from './scope.ts'
@@ -26,7 +26,7 @@ export async function listJobs(
   for (const { status } of here) totals.set(status, Math.max((totals.get(status) ?? 0) - 1, 0))
   for (const { status } of spread) totals.set(status, (totals.get(status) ?? 0) + 1)
   const counts = statuses
-    .map((status) => ({ ...statusFields(status), count: totals.get(status) ?? 0 }))
+    .map((status) => ({ status, count: totals.get(status) ?? 0 }))
     .filter(({ count }) => count > 0)
 
   const jobs = spread

@@ -20,7 +20,7 @@ export function mergeJobs<View extends JobView>(
 ): View {
   const first = views[0]!
   // Only the first partition has the schedule, so the others count only with a firing.
-  const { status, standing, why, since, firing } = views
+  const { status, why, since, firing } = views
     .filter((one) => one === first || one.firing !== null)
     .toSorted((one, other) => byStatus(one, other) || (one.since ?? now) - (other.since ?? now))[0]!
   const last = views.flatMap((one) => one.last ?? []).toSorted(byEnd)[0] ?? null
@@ -30,7 +30,6 @@ export function mergeJobs<View extends JobView>(
   return {
     ...first,
     status,
-    standing,
     why,
     since,
     firing,

@@ -1,4 +1,4 @@
-/** The journal commands of eviction. Release 0.2.0 cannot read them. */
+/** The journal commands of eviction. */
 import { list, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import { longSignals, longText } from '../../protocol/long-fields.ts'
 import { head } from './head.ts'

@@ -1,4 +1,4 @@
-/** The journal commands for partitions. Release 0.2.0 cannot read them. */
+/** The journal commands for partitions. */
 import { flag, list, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import type { ValueOf } from '@settee/kit/internal/fields'
 import { longText, variants } from '../../protocol/long-fields.ts'

@@ -236,14 +236,10 @@ describe('an idle workflow', () => {
 })
 
 describe('eviction', () => {
-  it('leaves short work alone, and waits for the nodes of earlier releases', async () => {
-    const { long, cluster, suspend, idle, rows, evictedCount } = await start()
+  it('leaves short work alone', async () => {
+    const { long, suspend, idle, rows, evictedCount } = await start()
     await suspend('short', ['e'], long.scheduler.now + 3000)
     await suspend('a')
-    cluster.earlierNode = 'the node b is of release 0.2.0'
-    await idle()
-    assert.equal(rows.size, 0)
-    cluster.earlierNode = undefined
     await idle()
     assert.deepEqual([evictedCount(), rows.size], [1, 1])
   })

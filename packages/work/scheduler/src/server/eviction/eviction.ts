@@ -30,7 +30,6 @@ export interface EvictionOptions {
   readonly store: RowStore | undefined
   readonly tuning: Partial<EvictionTuning> | undefined
   readonly meter: Meter
-  readonly findEarlierNode: () => string | undefined
   /** Each returns ended firings whose rows are still needed. */
   readonly rowHolders: ReadonlySet<() => Iterable<Firing>>
   readonly onLoaded: (firing: Firing) => void
@@ -57,7 +56,7 @@ export class Eviction {
   #databaseFailedAtMs = -Infinity
 
   constructor(host: EvictionHost, options: EvictionOptions) {
-    const { store = absentStore, meter, findEarlierNode, rowHolders, onLoaded } = options
+    const { store = absentStore, meter, rowHolders, onLoaded } = options
     this.#host = host
     this.#store = store
     this.#hasStore = options.store !== undefined
@@ -72,7 +71,7 @@ export class Eviction {
     }
     const collector = (this.#collector = new RowCollector({ ...shared, reader, listEnded }))
     const ports = { ...shared, ...measures, reader, collector }
-    this.#evictor = new Evictor({ ...ports, isAllowed: () => findEarlierNode() === undefined })
+    this.#evictor = new Evictor(ports)
     this.#refiller = new Refiller(ports)
     const onWoken = (): void => {
       measures.countWake()

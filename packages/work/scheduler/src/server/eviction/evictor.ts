@@ -23,8 +23,6 @@ export interface EvictorPorts extends EvictionPorts {
   readonly reader: RowReader
   readonly collector: RowCollector
   readonly failures: Failures
-  /** Whether every node can read the commands of eviction. */
-  readonly isAllowed: () => boolean
   readonly countEvictions: (count: number) => void
 }
 
@@ -97,12 +95,12 @@ export class Evictor {
   }
 
   #select(): [Firing, Idleness][] {
-    const { host, tuning, reader, isRunning, isAllowed } = this.#ports
+    const { host, tuning, reader, isRunning } = this.#ports
     const { state, limits, steadyMs, now } = host
     const { evictAfterMs = 0, maxEvicted = 0 } = limits
     const batch: [Firing, Idleness][] = []
     if (this.#idle.size === 0 || evictAfterMs === 0 || host.writer.refusal !== undefined) return []
-    if (!isRunning() || !isAllowed()) return []
+    if (!isRunning()) return []
     const isUrgent = hasMemoryPressure(state, limits)
     const idleMs = isUrgent ? Math.min(tuning.minIdleMs || 1, evictAfterMs) : evictAfterMs
     const maxCount = Math.min(maxBatchCount, maxEvicted - state.stubs.size)
@@ -176,8 +174,8 @@ export class Evictor {
   }
 
   async #propose({ firing, idleness, command, replaced, written }: Draft): Promise<void> {
-    const { host, collector, isAllowed, countEvictions } = this.#ports
-    if (this.#idle.get(firing) !== idleness || !isAllowed()) return collector.drop(firing, written)
+    const { host, collector, countEvictions } = this.#ports
+    if (this.#idle.get(firing) !== idleness) return collector.drop(firing, written)
     const result = host.writer.submit('evict', command)
     this.#proposed.set(firing, result)
     const count = await result.finally(() => this.#proposed.delete(firing))

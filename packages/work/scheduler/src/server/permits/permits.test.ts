@@ -142,18 +142,6 @@ it('a job says why it waits, and starts when a deployment removes its limit', as
   assert.deepEqual([ends.length, cluster.scheduler.permits.size], [2, 0])
 })
 
-it('the limit of a job is refused until the last node of 0.3.0 is upgraded', async () => {
-  const cluster = Object.assign(await TestCluster.start(), {
-    earlierNode: 'b runs 0.3.0' as string | undefined,
-  })
-  await cluster.addWorker('ann', { mail: [{ limit }, () => {}] })
-  await cluster.pass(1000)
-  assert.match(cluster.scheduler.catalog.refusals[0]!.message, /limit "bank" needs 0.4.0/)
-  cluster.earlierNode = undefined
-  await cluster.pass(1000)
-  assert.deepEqual(cluster.scheduler.catalog.jobOf('mail').policy.limit, limit)
-})
-
 it('a limit holds across partitions while they grow, restart and lose contact', async () => {
   const all = new PartitionedCluster()
   const { ends, handler } = createRuns()

@@ -4,10 +4,9 @@ import type { ClaimReport } from '../../core/permits/arbiter.ts'
 import { jobError } from '../../errors.ts'
 import type { Eviction } from '../eviction/eviction.ts'
 import type { PartitionPeers } from '../partition-peers.ts'
-import type { NodeReleases } from '../run-keys.ts'
 import type { SchedulerCore } from '../scheduler-core.ts'
 
-export interface PermitHost extends SchedulerCore, NodeReleases {
+export interface PermitHost extends SchedulerCore {
   readonly clock: Clock
   readonly eviction: Pick<Eviction, 'recallById'>
   readonly services: Map<string, (request: never) => unknown>

@@ -6,7 +6,7 @@ import type { Firing, Job } from '../../core/state.ts'
 import { badOption, jobError } from '../../errors.ts'
 import { checkLimit, checkLimitKey } from '../../protocol/limit.ts'
 import type { ClaimRequest, ClaimResponse, StepClaim } from '../../protocol/permits.ts'
-import { findLimitDenial, findLimitRefusal } from '../job-access.ts'
+import { findLimitDenial } from '../job-access.ts'
 import { Waits } from '../waits.ts'
 import type { ClaimReporter } from './claim-reporter.ts'
 import type { Claim, Claimant, ClaimTable } from './claim-table.ts'
@@ -70,8 +70,6 @@ export class StepPermits {
     await this.#reporter.report()
     if (this.#findFiring(worker, token) === undefined) return undefined
     if (workflow.sequence > sequence) throw outdatedError()
-    // A node of 0.3.0 could not read the command.
-    if (this.#host.findEarlierNode(4) !== undefined) return { granted: [], refusal }
     const granted = await this.#takeOffers(workflow)
     return granted && { granted, refusal }
   }
@@ -154,7 +152,7 @@ export class StepPermits {
   #findRefusal({ limit }: StepClaim, rights: JobRights, isNew: boolean): string | undefined {
     if (isNew && this.#table.claims.size >= maxClaims)
       return `${maxClaims} steps and jobs are waiting for limits, which is the maximum`
-    return (findLimitDenial(rights, limit) ?? findLimitRefusal(this.#host, limit))?.message
+    return findLimitDenial(rights, limit)?.message
   }
 
   /** Returns the tags of the permits when they are durable, or undefined if the run was lost. */

@@ -80,6 +80,6 @@ export class ExecutorLink implements WorkerApi {
     if (this.#session !== undefined && identity === this.#sessionCaller) return this.#session
     this.#session?.detach()
     this.#sessionCaller = identity
-    return (this.#session = scheduler.partitioning?.connect({ worker, caller, silenceMs }))
+    return (this.#session = scheduler.partitioning.connect({ worker, caller, silenceMs }))
   }
 }

@@ -36,8 +36,6 @@ export class TestCluster {
   /** Workers whose calls do not arrive. */
   readonly cut = new Set<string>()
   scheduler!: Scheduler
-  /** A node of the cluster that is of an earlier release. */
-  earlierNode: string | undefined
   /** Used if `evictAfterMs` is set. */
   readonly table = new MemoryRowStore({
     intercept: (operation, when) => this.onTable?.(operation, when),
@@ -141,6 +139,13 @@ export class TestCluster {
     return id
   }
 
+  /** Stores the command that releases up to 0.3.0 wrote: without a mark, and with a shared id. */
+  async storeOldCall(job: string, key: string, at = 0): Promise<void> {
+    const content = { job, cause: 'call', key, payload: '', trace: '', at, priority: 0 } as const
+    await this.scheduler.writer.submit('call', content)
+    await this.pass(0)
+  }
+
   async pass(ms: number): Promise<void> {
     let rest = ms
     do {
@@ -178,7 +183,6 @@ export class TestCluster {
       {
         ...this.#ctx,
         partitioning: this.#partitioning,
-        findEarlierNode: () => this.earlierNode,
         openRows: () => (this.#limits.evictAfterMs === undefined ? undefined : this.table),
         replicate: (machine) => {
           const replica = createReplica({
