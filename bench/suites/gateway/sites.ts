@@ -13,7 +13,7 @@ import { freePort } from '@settee/databases/free-port'
 import { envoyVersion } from '@settee/interop/install'
 import { createApp } from '@settee/server/internal/application'
 import { stockName } from '../../../packages/calls/rpc/test/support/sofarpc-sample.ts'
-import { TestSite, type FileFields } from '../../../packages/sidecars/gateway/src/testing/site.ts'
+import { TestSite, type FileFields } from '../../../packages/sidecars/gateway/test/support/site.ts'
 
 /** Two proxies between the caller and the provider. */
 export interface Path {

@@ -1,6 +1,6 @@
 /** The scenarios that every client runs. The RocketMQ compatibility page refers to these names. */
 import assert from 'node:assert/strict'
-import { createApp } from '@settee/boot'
+import { createApp, fromContext } from '@settee/boot'
 import { eventually } from '@settee/interop/report'
 import {
   consume,
@@ -170,15 +170,16 @@ export const scenarios: Scenarios = {
     const back = fixture.next()
     const { http } = (await fixture.operate('doors')) as { http: string }
     const seen = Promise.withResolvers<Message>()
-    const doubling = consume(topic<{ cents: number }>(fixture.topic), {
-      create(ctx) {
+    const doubling = consume(
+      topic<{ cents: number }>(fixture.topic),
+      fromContext((ctx) => {
         const { send } = producer(ctx)
         return async ({ cents }, message) => {
           await send(topic(back.topic), { cents: 2 * cents }, full)
           seen.resolve(message)
         }
-      },
-    })
+      }),
+    )
     const app = await createApp({ name: 'double' })
       .use(queueSettings)
       .use(doubling)

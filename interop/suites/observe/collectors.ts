@@ -1,6 +1,6 @@
 /** Compares the spans that two services recorded with those that Zipkin and Jaeger return. */
 import assert from 'node:assert/strict'
-import { createApp, defineModule, type App } from '@settee/boot'
+import { createApp, defineModule, fromContext, type App } from '@settee/boot'
 import type { TestSetOptions } from '@settee/interop/suite'
 import type { Report } from '@settee/interop/report'
 import { currentContext, spanIdOf, wideTraceId, type AttributeValue } from '@settee/kit'
@@ -48,17 +48,20 @@ async function placeOrder(setting: string): Promise<{ traceId: string; sent: Tra
       throw new RangeError(`${sku} is sold out`)
     },
   })
-  const order = serve(orderContract, (ctx) => ({
-    async place(sku) {
-      const span = currentContext().span!
-      const values = { sku, count: -3, large: 2 ** 40, price: 0.25, isGift: false }
-      for (const [name, value] of Object.entries(values)) span.set(name, value)
-      const remote = client(ctx, stockContract)
-      await remote.find(sku)
-      await assert.rejects(remote.reserve(sku))
-      return wideTraceId(span.traceId)
-    },
-  }))
+  const order = serve(
+    orderContract,
+    fromContext((ctx) => ({
+      async place(sku) {
+        const span = currentContext().span!
+        const values = { sku, count: -3, large: 2 ** 40, price: 0.25, isGift: false }
+        for (const [name, value] of Object.entries(values)) span.set(name, value)
+        const remote = client(ctx, stockContract)
+        await remote.find(sku)
+        await assert.rejects(remote.reserve(sku))
+        return wideTraceId(span.traceId)
+      },
+    })),
+  )
   await fixture.start(createTappedApp('stock', opened).use(stock), [setting, '--log.level=off'])
   await fixture.start(createTappedApp('order', opened).use(order), [setting, '--log.level=off'])
   // The caller has no tracer, so the trace starts in the order service.

@@ -17,7 +17,7 @@ export function createOwnBackend(
   let attemptCount = 0
   const nextAddress = async (): Promise<string> =>
     url.addresses[attemptCount++ % url.addresses.length]!
-  const address: AddressSource = Object.assign(nextAddress, { admission, gate: admission })
+  const address: AddressSource = Object.assign(nextAddress, { admission })
   const client = createRegistryClient({ ...options, ...(url.addresses.length > 0 && { address }) })
   return {
     get outage() {

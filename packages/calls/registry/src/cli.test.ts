@@ -9,7 +9,8 @@ test('registry show lists the zone, weight and tag of each provider', () => {
     { ...provider, address: 'a:1', attributes: { weight: '30', 'dubbo.tag': 'canary' } },
     { ...provider, address: 'b:1', attributes: { _WEIGHT: '70', v: '2' } },
   ]
-  const service = { dataId: 'x', group: 'y', version: 1, changedAt: 0, endpoints, subscribers: [] }
+  const scope = { namespace: 'default', group: 'y', namesakes: [], silentNodes: [] }
+  const service = { dataId: 'x', ...scope, version: 1, changedAt: 0, endpoints, subscribers: [] }
   const { render } = cli.methods!.service as { render: (service: unknown) => string }
   assert.match(render(service), /a:1 +stock +east +30 +canary .*\n *b:1 +stock +east +70 /)
   assert.match(render(service), /Metadata of b:1: v="2"$/m)

@@ -28,13 +28,8 @@ import { parsePairs } from './health/instance.ts'
 export const cli: ModuleCli<typeof registryApi.methods> = {
   summary: 'Registered services, their providers and subscribers.',
   methods: {
-    services: { name: 'list', deprecatedNames: ['services'], render: renderServices },
-    service: {
-      name: 'show',
-      deprecatedNames: ['service'],
-      run: showService,
-      render: renderService,
-    },
+    services: { name: 'list', render: renderServices },
+    service: { name: 'show', run: showService, render: renderService },
     release: {
       render: ({ releasedCount }, { dataId }) =>
         `Removed ${several(releasedCount, 'offline endpoint')} of ${quoteName(dataId)}.`,
@@ -172,14 +167,9 @@ function renderServices(services: readonly ServiceSummary[]): string {
   })
 }
 
-/** An older control plane sends neither `namespace`, `namesakes` nor `silentNodes`. */
 function renderService(service: ServiceDetail, request?: { limit?: number | undefined }): string {
   const { dataId, group, version, changedAt, endpoints, subscribers } = service
-  const {
-    namespace = 'default',
-    namesakes = [],
-    silentNodes = [],
-  } = service as Partial<ServiceDetail>
+  const { namespace, namesakes, silentNodes } = service
   const omitted = (count: number, shown: readonly unknown[]): string | false =>
     shown.length === request?.limit && describeOmitted(count - shown.length, '--text')
   return paragraphs(

@@ -104,7 +104,7 @@ describe('registry with misbehaving clients', () => {
   })
 
   test('100,000 mutated frames affect no other client and leave no state behind', async () => {
-    const server = await startServer({ patience: () => ({ protectPercent: 0 }) })
+    const server = await startServer({ protection: () => ({ protectPercent: 0 }) })
     const provider = connectClient(server.address)
     await provider.publish('shop', '127.0.0.1:1').acknowledged
     const random = createSeededRandom(20_260_102)

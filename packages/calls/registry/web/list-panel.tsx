@@ -1,5 +1,5 @@
 /** A panel with a table, which is absent while it has no rows. */
-import { ApiError, Loaded, Panel, RecordTable, type Column } from '@settee/console/internal/web'
+import { Loaded, Panel, RecordTable, type Column } from '@settee/console/internal/web'
 import type { ComponentProps, ReactNode } from 'react'
 
 export function ListPanel<Response, Row>(props: {
@@ -10,9 +10,7 @@ export function ListPanel<Response, Row>(props: {
   readonly rowKey: (row: Row) => string
 }): ReactNode {
   const { title, query, rowsOf, columns, rowKey } = props
-  // An older control plane does not have the route.
-  const hasFailed =
-    query.error !== null && !(query.error instanceof ApiError && query.error.status === 404)
+  const hasFailed = query.error !== null
   if (!hasFailed && (query.data === undefined || rowsOf(query.data).length === 0)) return null
   return (
     <Panel title={title}>

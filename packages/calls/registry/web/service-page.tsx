@@ -104,11 +104,9 @@ function ReleaseButton({ name }: { readonly name: Service }): ReactNode {
   )
 }
 
-/** An older control plane sends neither `namespace` nor `namesakes`. */
 function ServiceFacts({ service }: { readonly service: ServiceDetail }): ReactNode {
   const { t, format } = useMessages(pageMessages)
-  const { dataId, group } = service
-  const { namespace = null, namesakes = [] } = service as Partial<ServiceDetail>
+  const { dataId, namespace, group, namesakes } = service
   const now = useServerNow()
   const links = namesakes
     .map((scope) => ({ dataId, ...scope }))

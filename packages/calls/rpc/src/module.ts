@@ -46,14 +46,13 @@ export { markDeclined } from './errors.ts'
  */
 export function serve<ContractMethods extends Methods>(
   contract: Contract<ContractMethods>,
-  handlers:
-    | HandlersOf<ContractMethods>
-    | FromContext<HandlersOf<ContractMethods>>
-    // Deprecated: a bare function in place of `fromContext`.
-    | ((ctx: AppContext) => HandlersOf<ContractMethods>),
+  handlers: HandlersOf<ContractMethods> | FromContext<HandlersOf<ContractMethods>>,
   options?: ServeOptions<NoInfer<ContractMethods>>,
 ): Module {
-  const handlersOrFactory = isFromContext(handlers) ? handlers.create : handlers
+  if (typeof handlers === 'function')
+    throw badOption(
+      'the handlers must be an object; wrap a function that creates them in fromContext()',
+    )
   return defineModule({
     name: 'rpc',
     summary: rpcSettings.summary,
@@ -63,9 +62,9 @@ export function serve<ContractMethods extends Methods>(
       const server = ctx.share(serverKey, () => createSharedServer(ctx))
       server.serve(
         contract,
-        (typeof handlersOrFactory === 'function'
-          ? handlersOrFactory(applicationContext(ctx))
-          : handlersOrFactory) as HandlersOf<ContractMethods>,
+        (isFromContext(handlers)
+          ? handlers.create(applicationContext(ctx))
+          : handlers) as HandlersOf<ContractMethods>,
         options,
       )
       return {}

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { createManualClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { createCertificate } from '@settee/wire/internal/secure'
-import { startLinkedSites, TestSite, type TestGateway } from './testing/index.ts'
+import { startLinkedSites, TestSite, type TestGateway } from '@settee/test-support/gateway'
 import type { GatewayContext } from './types.ts'
 
 function kindsOf({ gateway }: TestGateway): string[] {

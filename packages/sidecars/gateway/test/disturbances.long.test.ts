@@ -8,7 +8,7 @@ import { until } from '@settee/test-support/until'
 import { parseAddress } from '@settee/wire/internal'
 import { createCertificate } from '@settee/wire/internal/secure'
 import { serverNameOf } from '../src/link/trust.ts'
-import { startLinkedSites, TestSite } from '../src/testing/index.ts'
+import { startLinkedSites, TestSite } from '@settee/test-support/gateway'
 import { account, failsWith, protocols, startCallSites } from './support/calls.ts'
 
 test('calls follow a provider that leaves, and returns at another address', async (t) => {

@@ -1,11 +1,5 @@
 /** The admin API of the queue, used by the console and the command line. */
-import {
-  Applied,
-  countUpTo,
-  deprecatedField,
-  requestFields,
-  type ShownBy,
-} from '@settee/boot/internal/api'
+import { Applied, countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { leftoverMethods } from './admin/leftover-api.ts'
@@ -163,8 +157,6 @@ const deliveryStatus = v.picklist([
 export const GroupDelivery = v.object({
   group: string,
   status: deliveryStatus,
-  /** @deprecated Use `status`. */
-  standing: deprecatedField(deliveryStatus, 'status'),
   /**
    * `attempt`, `reason` and `leftMs` are set only while the message is unfinished or a dead letter.
    */
@@ -475,21 +467,6 @@ export const mqApi = defineContract('settee.Mq', {
     http: 'POST /replicas/accept-loss',
     role: 'admin',
     summary: 'Stop waiting for an in-sync replica; messages that the leader lacks are lost.',
-    request: v.object({}),
-    response: v.array(ReplicaView),
-  }),
-  copies: method({
-    http: 'GET /copies',
-    summary: 'List the replicas of the queue.',
-    replacedBy: 'replicas',
-    request: v.object({}),
-    response: v.array(ReplicaView),
-  }),
-  acceptLossOfCopies: method({
-    http: 'POST /copies/accept-loss',
-    role: 'admin',
-    summary: 'Stop waiting for an in-sync replica.',
-    replacedBy: 'acceptLoss',
     request: v.object({}),
     response: v.array(ReplicaView),
   }),

@@ -34,7 +34,6 @@ export const cli: ModuleCli<Methods> = {
   methods: {
     topics: {
       name: 'list',
-      deprecatedNames: ['topics'],
       render: (topics) =>
         renderTable(topics, {
           columns: {
@@ -50,7 +49,7 @@ export const cli: ModuleCli<Methods> = {
             one.closedTo && `${quoteName(toWrittenTopic(one.topic))} is ${describeClosure(one)}`,
         }),
     },
-    topic: { name: 'show', deprecatedNames: ['topic'], render: renderTopic },
+    topic: { name: 'show', render: renderTopic },
     lag: { render: renderGroups },
     messages: {
       completeRequests,
@@ -74,13 +73,11 @@ export const cli: ModuleCli<Methods> = {
     },
     dead: {
       name: 'dead-letters',
-      deprecatedNames: ['dead'],
       completeRequests,
       render: renderDeadLetters,
     },
     revive: {
       name: 'redrive',
-      deprecatedNames: ['revive'],
       render: ({ count }, { group }) =>
         `Sent ${several(count, 'dead letter')} back to ${quoteName(group)}.`,
     },
@@ -135,8 +132,6 @@ export const cli: ModuleCli<Methods> = {
     move: moveCommand,
     replicas: { render: renderReplicas },
     acceptLoss: { render: renderReplicas },
-    // This deprecated route was the command `accept-loss`, which now falls back to it.
-    acceptLossOfCopies: false,
     lost: {
       render: (report) => [...renderDamagedFiles(report.files), ...renderLost(report)].join('\n'),
     },

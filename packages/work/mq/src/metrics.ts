@@ -69,11 +69,6 @@ export const metrics = defineMetrics({
     summary: 'Replicas that this leader has dropped from the in-sync set.' },
   settee_mq_repairs_total: { type: 'counter',
     summary: 'Damaged files that this leader has repaired.' },
-  settee_mq_copies: { type: 'gauge', summary: 'Deprecated: use settee_mq_replicas_in_sync.' },
-  settee_mq_copy_complete: { type: 'gauge',
-    summary: 'Deprecated: use settee_mq_replica_is_in_sync.' },
-  settee_mq_copies_dropped_total: { type: 'counter',
-    summary: 'Deprecated: use settee_mq_replicas_dropped_total.' },
 
   rocketmq_topic_number: { type: 'gauge', labels: rocketNode, summary: 'Topics.' },
   rocketmq_consumer_group_number: { type: 'gauge', labels: rocketNode,

@@ -1,5 +1,4 @@
 /** The embedded queue as a module of the control plane. */
-import './compat/members.ts'
 import { defineModule, lazyHandlers } from '@settee/boot/internal'
 import type { AppContext, DurableReads, Module, ModuleInstance } from '@settee/boot/internal'
 import { assert } from '@settee/kit/internal'
@@ -65,7 +64,7 @@ export const mq: Module = defineModule({
         const { address, connectionCount } = server
         return listenerGroup.hasStarted ? [{ address, protocol: 'Bolt v1', connectionCount }] : []
       },
-      ...createAdminApi(ctx, storage, monitor),
+      ...createAdminApi(storage, monitor),
     }
   },
 })
@@ -164,7 +163,6 @@ function createPeriodicTasks(
 }
 
 function createAdminApi(
-  ctx: AppContext,
   storage: QueueStorage,
   monitor: QueueMonitor,
 ): ModuleInstance<typeof mqApi.methods> & DurableReads {
@@ -176,7 +174,6 @@ function createAdminApi(
       monitor,
       storage.replicated,
       storage.damage,
-      ctx.cluster,
     ),
   })
   return {

@@ -168,14 +168,7 @@ export const settings = {
     type: 'durationMs',
     default: 1000,
     schema: v.pipe(v.number(), v.minValue(100, 'must be at least 100ms')),
-    defaultFrom: 'mq.copy-timeout',
     summary: 'Time without an answer after which the leader continues without a replica.',
-  },
-  'copy-timeout': {
-    type: 'durationMs',
-    default: 1000,
-    schema: v.pipe(v.number(), v.minValue(100, 'must be at least 100ms')),
-    summary: 'Deprecated: use --mq.replica-timeout.',
   },
   'disk-timeout': {
     type: 'durationMs',

@@ -10,7 +10,6 @@ import {
   type Incident,
   type ModuleInstance,
 } from '@settee/boot/internal'
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { bootCatalog } from '@settee/boot/internal/messages'
 import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal/internal'
 import { nodeFiles, type JournalFiles, type RetainingJournal } from '@settee/journal/internal'
@@ -150,7 +149,6 @@ export class QueueStorage {
       log: ctx.log,
       onFailed: (error) => (choice.database?.hasEnded ? undefined : ctx.fail(error)),
       findStall: () => choice.database?.findStall(this.broker.store.journal),
-      findEarlierNode: () => describeEarlierNode(ctx.cluster?.peers),
       isProtected: (topic, group) =>
         ctx.access.isEnforced?.('consume', topic) === true ||
         ctx.access.isEnforced?.('consumeGroup', group) === true,

@@ -197,7 +197,7 @@ test('a leader whose disk hangs reports it, and exits if another replica is in s
   assert.deepEqual(await bodiesOf(await nodes.leader()), ['early', 'alone', 'late'])
 })
 
-test('the deprecated flag and metrics of replication still work', async () => {
+test('the metrics show the replicas that are in sync', async () => {
   const gauges = new Map<string, () => number>()
   const meter: Meter = {
     ...silentMeter,
@@ -208,14 +208,12 @@ test('the deprecated flag and metrics of replication still work', async () => {
     .use(cluster)
     .use(mq)
   await using nodes = new TestCluster(database.url, metered)
-  const node = await nodes.start(0, { 'mq.copy-timeout': '20s' })
+  await nodes.start(0)
   await hasReplicas(await nodes.leader(), 1)
-  assert.equal(node.context.settings.of(mq)['replica-timeout'], 20_000)
   const read = (...names: string[]): number[] =>
     names.map((name) => gauges.get(`settee_mq_${name}`)!())
   assert.deepEqual(
     read('replicas_in_sync', 'replica_is_in_sync', 'replicas_dropped_total'),
     [1, 1, 0],
   )
-  assert.deepEqual(read('copies', 'copy_complete', 'copies_dropped_total'), [1, 1, 0])
 })

@@ -12,8 +12,6 @@ import { Secret } from '@settee/kit'
 import { brokerOf } from '@settee/mq/internal/module'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import { accountsOf } from '../src/accounts/account-store.ts'
-import { createAccountHandlers } from '../src/accounts/handlers.ts'
 import { mq, remoting, rocketmq } from '../src/module.ts'
 import { requestCodes } from '../src/remoting/protocol/codes.ts'
 import { signatureOf } from '../src/remoting/protocol/signature.ts'
@@ -223,16 +221,10 @@ test('accounts survive a restart and a change of the key; a wrong key is an inci
   }
 })
 
-test('an invalid secret key is not quoted, and a node of 0.3.0 prevents the import', async (t) => {
-  const { app, post } = await start(t)
+test('an invalid secret key is not quoted', async (t) => {
+  const { post } = await start(t)
   const { status, text } = await post('import', {
     accounts: [{ ...writer, secretKey: 87_654_321 }],
   })
   assert.deepEqual([status, text.includes('87654321')], [400, false])
-  const cluster = { peers: [{ address: 'old:1', version: '0.3.0', isReachable: true }] }
-  const ctx = Object.create(app.context, { cluster: { value: cluster } })
-  const { importAccounts } = createAccountHandlers(ctx, accountsOf(ctx), brokerOf(ctx))
-  await assert.rejects(importAccounts({ accounts, globalAddresses: [] }), {
-    code: 'SETTEE_MQ_REFUSED',
-  })
 })

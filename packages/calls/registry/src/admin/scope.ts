@@ -3,14 +3,13 @@
 /** They are repeated here, because the files of the protocol do not load in a browser. */
 const [defaultNamespace, defaultGroup] = ['default', 'DEFAULT_GROUP']
 
-/** An older control plane does not send the namespace. */
 interface Scope {
-  readonly namespace?: string | undefined
+  readonly namespace: string
   readonly group: string
 }
 
 /** Returns those of the two fields that are not the default. */
-export function scopeOf({ namespace = defaultNamespace, group }: Scope): Record<string, string> {
+export function scopeOf({ namespace, group }: Scope): Record<string, string> {
   return {
     ...(namespace !== defaultNamespace && { namespace }),
     ...(group !== defaultGroup && { group }),
@@ -19,6 +18,6 @@ export function scopeOf({ namespace = defaultNamespace, group }: Scope): Record<
 
 /** Returns the name alone, or `name (namespace/group)` if one of them is not the default. */
 export function labelOf(name: string, scope: Scope): string {
-  const { namespace = defaultNamespace, group } = scope
+  const { namespace, group } = scope
   return Object.keys(scopeOf(scope)).length === 0 ? name : `${name} (${namespace}/${group})`
 }

@@ -15,7 +15,6 @@ import {
   type Random,
   type SetteeError,
   type Timer,
-  warnDeprecated,
 } from '@settee/kit/internal'
 import {
   Dialer,
@@ -73,11 +72,6 @@ export interface RegistryClientOptions {
   readonly rights?: ClientRights | undefined
   readonly clock?: Clock
   readonly random?: Random
-  /**
-   * Receives refused registrations, which then do not reach `onWarning`.
-   * @deprecated Use `onWarning`, and test for the code SETTEE_REGISTRY_REFUSED.
-   */
-  readonly onRefused?: (error: SetteeError) => void
 }
 
 export interface ClientRights extends Pick<Access, 'proofFor'> {
@@ -98,7 +92,6 @@ const optionNames: OptionNames<RegistryClientOptions> = {
   group: true,
   zone: true,
   onWarning: true,
-  onRefused: true,
   log: true,
   copies: true,
   rights: true,
@@ -174,9 +167,6 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
   for (const option of ['namespace', 'group'] as const) {
     if (options[option]?.includes('#'))
       throw badOption(`the registry's ${option} "${options[option]}" must not contain "#"`)
-  }
-  if (options.onRefused !== undefined) {
-    warnDeprecated('the option "onRefused" of createRegistryClient()', 'use "onWarning"')
   }
   return new BoltRegistryClient(options)
 }
@@ -347,7 +337,7 @@ class BoltRegistryClient implements RegistryClient {
       describe,
       clock: this.#clock,
       random: this.#random,
-      onRefused: (error) => (this.#options.onRefused ?? this.#warn)(error),
+      onRefused: (error) => this.#warn(error),
       onEnded: (endedRegistration) => this.#registrations.delete(endedRegistration),
     })
     this.#registrations.add(registration)

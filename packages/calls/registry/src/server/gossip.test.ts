@@ -23,7 +23,6 @@ test('a new node waits for its peer, and replaces a connection that has gone sil
     version: '',
     batch: 0,
     listeners: [],
-    doors: [],
     isHeard: true,
   }
   const young = { id: 'young', address: 'young' }

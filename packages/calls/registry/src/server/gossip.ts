@@ -236,7 +236,7 @@ export class Gossip {
 }
 
 function write(socket: Socket, line: Line): void {
-  // JSON does not escape these two characters, and earlier releases treat them as line ends.
+  // JSON does not escape these two characters, and some readers take them for line ends.
   const text = JSON.stringify(line).replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029')
   socket.write(`${text}\n`)
 }

@@ -1,5 +1,4 @@
 /** The registry server: a node, its Bolt port, and its directory for the other protocols. */
-import '../compat/members.ts'
 import { frameLength } from '@settee/bolt/internal'
 import {
   checkOptionNames,
@@ -16,8 +15,6 @@ import {
   type Meter,
   type OptionNames,
   type Service,
-  warnDeprecated,
-  type Random,
 } from '@settee/kit/internal'
 import { Listener, TimerWheel, type Admission } from '@settee/wire/internal'
 import { matching } from '../admin/service-names.ts'
@@ -49,8 +46,6 @@ export interface RegistryServerOptions {
   readonly allowRemote?: boolean
   /** The admission control of the process. Default: none. */
   readonly admission?: Admission | undefined
-  /** @deprecated Use `admission`. */
-  readonly gate?: Admission | undefined
   /** Returns the access rules; it is first called at the start. Default: everybody may provide. */
   readonly access?: () => Access
   readonly limits?: Partial<RegistryLimits>
@@ -61,8 +56,6 @@ export interface RegistryServerOptions {
    * change. Defaults: see {@link ProtectionSettings}.
    */
   readonly protection?: () => Partial<ProtectionSettings>
-  /** @deprecated Use `protection`. */
-  readonly patience?: () => Partial<ProtectionSettings>
   /**
    * Time after a start, or after a pause of the process, in which pushes are marked partial, in ms.
    * Default 5000; 0 is none.
@@ -86,8 +79,6 @@ export interface RegistryServerOptions {
   readonly log?: Logger
   /** Records the delay of pushes. Default: none. */
   readonly meter?: Meter
-  /** @deprecated Omit it: the server draws no random numbers. */
-  readonly random?: Random
 }
 
 export interface RegistryServer extends Service {
@@ -133,18 +124,15 @@ const optionNames: OptionNames<RegistryServerOptions> = {
   host: true,
   allowRemote: true,
   admission: true,
-  gate: true,
   access: true,
   limits: true,
   checkpointFile: true,
   cluster: true,
   protection: true,
-  patience: true,
   holdsPushes: true,
   clock: true,
   log: true,
   meter: true,
-  random: true,
 }
 
 /**
@@ -156,12 +144,6 @@ const optionNames: OptionNames<RegistryServerOptions> = {
  */
 export function createRegistryServer(options: RegistryServerOptions = {}): RegistryServer {
   checkOptionNames('createRegistryServer()', options, optionNames, badOption)
-  if (options.random !== undefined) {
-    warnDeprecated(
-      'the option "random" of createRegistryServer()',
-      'omit it, because the server draws no random numbers',
-    )
-  }
   return new BoltRegistryServer(options)
 }
 
@@ -182,7 +164,7 @@ class BoltRegistryServer implements RegistryServer {
       ...durations,
       limits: options.limits,
       cluster: options.cluster,
-      protection: () => ({ ...defaultProtection, ...(options.protection ?? options.patience)?.() }),
+      protection: () => ({ ...defaultProtection, ...options.protection?.() }),
       holdsPushes: options.holdsPushes ?? (() => false),
       clock,
       log,
@@ -208,7 +190,7 @@ class BoltRegistryServer implements RegistryServer {
       host: options.host ?? '127.0.0.1',
       port,
       allowRemote: options.allowRemote ?? false,
-      admission: options.admission ?? options.gate,
+      admission: options.admission,
       frameLength,
       accept: (connection) => acceptBolt(boltPort, connection),
     })

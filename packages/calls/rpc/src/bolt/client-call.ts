@@ -34,7 +34,6 @@ import {
 } from '../client/call-errors.ts'
 import type { ProviderHealth } from '../client/provider-health.ts'
 import type { CallContext, CalledMethod, OutgoingCall } from '../client/transport.ts'
-import { writeTraceId } from './trace-id.ts'
 import {
   isPassedOn,
   markFailureOfCall,
@@ -95,7 +94,7 @@ export class ClientCall extends BoltCall implements OutgoingCall {
   }
 
   override writeHeaders(encoder: FrameEncoder): void {
-    const { xid, span, baggage, deadlineMs, traceId, attachments } = this.#context
+    const { xid, span, baggage, deadlineMs, attachments } = this.#context
     if (attachments !== undefined) {
       for (const [name, value] of Object.entries(attachments)) encoder.header(keyOf(name), value)
     }
@@ -103,7 +102,6 @@ export class ClientCall extends BoltCall implements OutgoingCall {
     if (proof !== undefined) encoder.header(proofHeader, proof)
     if (xid !== undefined) encoder.header(xidHeader, xid)
     if (span !== undefined) encoder.header(sofaHeader.traceContext, formatSpan(span))
-    if (traceId !== undefined) writeTraceId(encoder, traceId)
     // The frame's own timeout field already carries the deadline, but Java peers propagate the
     // deadline to their own calls only if this header is set.
     if (deadlineMs !== undefined) {

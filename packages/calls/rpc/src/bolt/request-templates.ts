@@ -56,7 +56,7 @@ export function speaksSettee(template: RequestTemplate): boolean {
   return setteeTemplates.has(template)
 }
 
-/** True for older releases, and while a contract is being converted from plain methods. */
+/** True while a contract is being converted from plain methods. */
 function servesOnlyJson({ parameters }: CalledProvider): boolean {
   return parameters.has('settee') && parameters.get('serialization') === 'json'
 }

@@ -26,7 +26,6 @@ import {
   type Span,
 } from '@settee/kit/internal'
 import { omitCallerHeaders, type Attachments } from '../attachments.ts'
-import { traceIdHeader } from './trace-id.ts'
 import type { RpcSystem } from '../metrics.ts'
 import type { Failure } from '../server/failure.ts'
 import {
@@ -60,7 +59,6 @@ export const requestHeaders: readonly HeaderKey[] = [
   sofaHeader.traceContext,
   sofaHeader.olderTraceId,
   sofaHeader.olderSpanId,
-  traceIdHeader,
   proofHeader,
   forwardedHeader,
 ]
@@ -190,8 +188,6 @@ export function readContext(
     const branchType = headers.name(branchTypeHeader) ?? headers.name(lowerCaseBranchTypeHeader)
     joinTransaction(context, xid, branchType)
   }
-  const traceId = headers.text(traceIdHeader)
-  if (traceId !== undefined) context.traceId = traceId
   if (!headers.hasPrefixed) return context
   context.baggage = readBaggage(frame)
   return receiveIdempotencyKey(context)

@@ -7,7 +7,7 @@ import { parametersOf, schemeOf, type ProviderUrl } from './service.ts'
 export function checkFixedAddress(url: ProviderUrl, contract: Contract, log: Logger): void {
   const scheme = schemeOf(url)
   const address = JSON.stringify(url.replace(/\?.*/s, ''))
-  // Earlier releases accept any scheme, so this is no error.
+  // Such an address works, so this is no error.
   if (url.replace(/\?.*/s, '').includes('://') && !url.startsWith(`${scheme}://`)) {
     log.warn(
       `the address ${address} has an unknown scheme, so it is called over Bolt; the schemes are bolt, dubbo, tri and grpc`,

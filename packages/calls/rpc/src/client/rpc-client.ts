@@ -70,8 +70,6 @@ export interface RpcClientOptions extends RoutingOptions {
   readonly random?: Random
   /** The admission control of the process, which provides TLS. Default: none. */
   readonly admission?: Admission
-  /** @deprecated Use `admission`. */
-  readonly gate?: Admission
   /** Records a span for each call. Default: none. */
   readonly tracer?: Tracer
   /**
@@ -114,7 +112,7 @@ export function createLinkedClient(options: RpcClientOptions, localLink?: LocalL
   const { maxFrameBytes, ...limits } = readLimits(options)
   const defaults = readRouting(options, defaultRouting)
   const wheel = new TimerWheel({ clock })
-  const { admission = options.gate, log = processLogger.component('rpc') } = options
+  const { admission, log = processLogger.component('rpc') } = options
   const endpointOptions = { clock, random, wheel, maxFrameBytes, admission, log, link: localLink }
   const endpoints = new Endpoints(endpointOptions)
   const servicesByKey = new Map<string, { service: Service; subscription?: Subscription }>()
@@ -183,19 +181,17 @@ export function createLinkedClient(options: RpcClientOptions, localLink?: LocalL
 export function metadataFetcherOf({
   application,
   admission,
-  gate,
   clock = systemClock,
   log = processLogger.component('rpc'),
 }: RpcClientOptions): (request: MetadataRequest, signal: AbortSignal) => Promise<unknown> {
   return async (request, signal) => {
     const { fetchMetadata, timeoutMs } = await import('../dubbo/metadata-service.ts')
-    const tls = admission ?? gate
     const own = {
       application,
       clock,
       log,
       connectWaitMs: timeoutMs,
-      ...(tls && { admission: tls }),
+      ...(admission && { admission }),
     }
     return callWithContext({}, () => fetchMetadata(createLinkedClient(own), request, signal))
   }
@@ -253,7 +249,6 @@ const optionNames: OptionNames<RpcClientOptions> = {
   clock: true,
   random: true,
   admission: true,
-  gate: true,
   tracer: true,
   guard: true,
   access: true,

@@ -114,7 +114,7 @@ export class Connector {
 
   #explainHandshake(address: string, reason: string): string {
     const causes = this.#isOnDemand
-      ? 'Streams need HTTP/2 on the port of the provider; upgrade the provider if its release of Settee is older than 0.2.0'
+      ? 'Streams need HTTP/2 on the port of the provider'
       : 'Check that it serves gRPC on this port, and that both sides have the same TLS settings'
     return `${address} accepted the connection, but did not answer in HTTP/2 (${reason}). ${causes}. It may also be shutting down`
   }

@@ -344,15 +344,15 @@ test('a transaction notices a stream that is still open, and none that was left'
 
 test('a provider without HTTP/2 and a caller without the stream get a clear error', async (t) => {
   const accept = () => ({ onFrame() {}, onClose() {} })
-  const oldProvider = new Listener({ name: 'old', port: 0, frameLength, accept })
-  await oldProvider.start()
-  t.after(() => oldProvider.stop())
+  const boltProvider = new Listener({ name: 'bolt', port: 0, frameLength, accept })
+  await boltProvider.start()
+  t.after(() => boltProvider.stop())
   const { server, rpc } = await startFeed(t)
   await assert.rejects(
-    Array.fromAsync(rpc.client(feedContract, { addresses: [oldProvider.address] }).count(1)),
+    Array.fromAsync(rpc.client(feedContract, { addresses: [boltProvider.address] }).count(1)),
     {
       code: 'SETTEE_RPC_UNREACHABLE',
-      message: /count was not called: .* did not answer in HTTP\/2 .* upgrade the provider/,
+      message: /count was not called: .* did not answer in HTTP\/2 .* Streams need HTTP\/2/,
     },
   )
   const unaryContract = defineContract('test.Feed', { count: method<number, number>() })

@@ -59,8 +59,6 @@ export interface RpcServerOptions {
   readonly allowRemote?: boolean
   /** The admission control of the process. Default: none. */
   readonly admission?: Admission | undefined
-  /** @deprecated Use `admission`. */
-  readonly gate?: Admission | undefined
   /**
    * The address at which callers reach this server, as `host` or `host:port`, if it differs from
    * the listening address, as in a container with mapped ports or behind a proxy. Default: `host`.
@@ -144,7 +142,6 @@ const optionNames: OptionNames<RpcServerOptions> = {
   host: true,
   allowRemote: true,
   admission: true,
-  gate: true,
   advertise: true,
   zone: true,
   tag: true,
@@ -238,7 +235,7 @@ export class LinkedRpcServer implements RpcServer {
       port,
       host: options.host ?? '127.0.0.1',
       allowRemote: options.allowRemote ?? false,
-      admission: options.admission ?? options.gate,
+      admission: options.admission,
       maxFrameBytes,
       frameLength,
       accept: (connection) => this.#bolt.accept(connection),

@@ -7,9 +7,7 @@ import { defineRules } from '../core/layout.ts'
 import type { Rules } from '../core/rules.ts'
 import { dbproxyError } from '../errors.ts'
 
-/** `gate` is the deprecated name of `admission`. */
-type ControlPlaneAccess = Pick<AppContext, 'controlPlane' | 'token'> &
-  (Pick<AppContext, 'admission'> | Pick<AppContext, 'gate'>)
+type ControlPlaneAccess = Pick<AppContext, 'controlPlane' | 'token' | 'admission'>
 
 const requestTimeoutMs = 10_000
 
@@ -26,8 +24,7 @@ const requestTimeoutMs = 10_000
  *   respond within 10,000 ms.
  */
 export async function loadRules(ctx: ControlPlaneAccess, name: string): Promise<Rules> {
-  const { controlPlane, token } = ctx
-  const admission = 'admission' in ctx ? ctx.admission : ctx.gate
+  const { controlPlane, token, admission } = ctx
   try {
     const path = `/api/v1/sharding/rules/${encodeURIComponent(name)}`
     const response = await admission.fetch((await controlPlane.findUrl()) + path, {

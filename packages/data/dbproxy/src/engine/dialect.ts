@@ -75,21 +75,11 @@ export interface Dialect extends Grammar {
    * SQL that limits row lock waits. `outlivesTransaction` is true if the limit remains set after
    * the transaction.
    */
-  lockWait(ms: number): {
-    readonly sql: string
-    readonly outlivesTransaction: boolean
-    /** @deprecated Use `outlivesTransaction`. */
-    readonly lasts: boolean
-  }
+  lockWait(ms: number): { readonly sql: string; readonly outlivesTransaction: boolean }
   literalOf(value: ExposedValue): string
   isNull(value: ExposedValue): boolean
   /** Returns undefined if the order needs a collation, more digits, or the server. */
   comparableOf(value: ExposedValue): Comparable | undefined
-  /**
-   * Whether the sort order of a column follows from its values.
-   * @deprecated The engine no longer calls this method.
-   */
-  isSortable(column: ColumnType): boolean
   /**
    * Describes the tables of the general path, and defines how their rows are sent to the host
    * shard.

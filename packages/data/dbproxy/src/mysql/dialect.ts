@@ -20,10 +20,7 @@ const temporalTypes: Readonly<Record<number, string>> = {
 const timeType = 11
 const datetimeType = 12
 const decimalTypes = new Set([0, 246])
-const fixedStringType = 254
 const unsignedFlag = 32
-const enumFlag = 256
-const setFlag = 2048
 
 const aggregates = `avg bit_and bit_or bit_xor count group_concat json_arrayagg json_objectagg max min
   st_collect std stddev stddev_pop stddev_samp sum var_pop var_samp variance`
@@ -135,10 +132,7 @@ export const mysqlDialect: Dialect = {
     // The cast is needed because in MySQL, LEAST of a signed and an unsigned number is a decimal.
     sql: `SET innodb_lock_wait_timeout = CAST(LEAST(@@innodb_lock_wait_timeout, ${Math.ceil(ms / 1000)}) AS UNSIGNED)`,
     outlivesTransaction: true,
-    lasts: true,
   }),
-  isSortable: ({ type, flags = 0 }) =>
-    (flags & (enumFlag | setFlag | (type === fixedStringType ? unsignedFlag : 0))) === 0,
 
   literalOf,
   isNull: ({ cells }) => cells[1] === null,

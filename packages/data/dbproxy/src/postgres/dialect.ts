@@ -127,9 +127,7 @@ export const postgresDialect: Dialect = {
     sql: `SELECT pg_catalog.set_config('lock_timeout', '${Math.ceil(ms)}', true)
       WHERE pg_catalog.current_setting('lock_timeout') = '0'`,
     outlivesTransaction: false,
-    lasts: false,
   }),
-  isSortable: () => true,
 
   literalOf: ({ cells: [text] }) => (typeof text === 'string' ? literal(text) : 'NULL'),
   isNull: ({ cells }) => cells[0] === null,

@@ -122,7 +122,7 @@ function portOptions(
     maxConnections: settings['max-connections'],
     maxMessageBytes: settings['max-message'],
     maxCursorBytes: settings['max-cursor'],
-    pipelining: settings.pipelining !== false,
+    pipelining: settings.pipelining,
     drainMs: settings['drain-limit'],
     log: ctx.log,
     clock: ctx.clock,

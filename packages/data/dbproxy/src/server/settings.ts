@@ -120,10 +120,7 @@ export const proxySettings = {
   },
 } as const satisfies ConfigSchema
 
-/** `pipelining` is optional, because programs for earlier releases build this object without it. */
-export type ProxySettings = Omit<Config<typeof proxySettings>, 'pipelining'> & {
-  readonly pipelining?: boolean
-}
+export type ProxySettings = Config<typeof proxySettings>
 
 export function limitsOf(settings: ProxySettings): Limits {
   return {

@@ -86,7 +86,7 @@ export class StateServer {
     return this.submit('', { callId: 0, oldestOpenId: 0, change })
   }
 
-  /** An unused store writes nothing, so that earlier releases can still open the journal. */
+  /** An unused store writes nothing. */
   #sweep(): void {
     const { clock } = this.#ctx
     const { values, locks, sessions } = this.state

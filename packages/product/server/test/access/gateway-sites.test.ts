@@ -4,7 +4,7 @@ import { TestAccess } from '@settee/access/internal/testing'
 import { http } from '@settee/boot'
 import { config, documentsOf } from '@settee/config/internal/module'
 import { gatewayServer } from '@settee/gateway/internal/server'
-import { TestSite } from '@settee/gateway/internal/testing'
+import { TestSite } from '@settee/test-support/gateway'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
 

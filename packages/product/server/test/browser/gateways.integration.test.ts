@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { startLinkedSites } from '@settee/gateway/internal/testing'
+import { startLinkedSites } from '@settee/test-support/gateway'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createControlPlane } from '../../src/index.ts'
 import { assertNoHorizontalScrolling, narrow, openTestBrowser } from '../support/browser.ts'

@@ -1,7 +1,7 @@
 /** Names that pass from one site to another, where an operator has to decide. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestSite } from '@settee/gateway/internal/testing'
+import { TestSite } from '@settee/test-support/gateway'
 import { until } from '@settee/test-support/until'
 import { NetworkSite, SiteNetwork } from '../support/site-network.ts'
 import { startSinglePlane } from '../support/site-planes.ts'

@@ -1,7 +1,7 @@
 /** Stands between two gateways with the certificates of both, so a test can read and cut their link. */
 import type { Socket } from 'node:net'
 import { connect, type TLSSocket } from 'node:tls'
-import type { TestSite } from '@settee/gateway/internal/testing'
+import type { TestSite } from '@settee/test-support/gateway'
 import { startRelay } from '@settee/test-support/relay'
 
 export interface LinkTap {

@@ -5,7 +5,7 @@
 import { DatabaseSync } from 'node:sqlite'
 import { fromContext, type AppContext } from '@settee/boot'
 import { gatewayTcc, pendingActionDdl } from '@settee/gateway'
-import { TestSite, type FileFields, type TestGateway } from '@settee/gateway/internal/testing'
+import { TestSite, type FileFields, type TestGateway } from '@settee/test-support/gateway'
 import { defineContract, method, runWithContext, withIdempotencyKey } from '@settee/kit'
 import { brokerOf } from '@settee/mq/internal/module'
 import { blankEnvelope, type Envelope } from '@settee/mq/internal/relay'

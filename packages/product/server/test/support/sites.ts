@@ -4,7 +4,7 @@ import {
   startLinkedSites,
   type LinkedSite,
   type LinkedSiteOptions,
-} from '@settee/gateway/internal/testing'
+} from '@settee/test-support/gateway'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createControlPlane } from '../../src/index.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { summarize } from '../server/gateway-kind.ts'
-import { TestSite } from '../testing/site.ts'
+import { TestSite } from '../../test/support/site.ts'
 import { renderGateways, renderList } from './render.ts'
 
 test("list and show name a site that has not dialed, and escape another site's text", async () => {

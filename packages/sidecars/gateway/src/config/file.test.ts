@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { checkSavings, yamlAnchors } from '@settee/test-support/savings'
 import { createCertificate } from '@settee/wire/internal/secure'
-import { TestSite } from '../testing/index.ts'
+import { TestSite } from '@settee/test-support/gateway'
 import { readGatewayFile } from './file.ts'
 
 test('the short forms get their defaults, and paths are relative to the file', async () => {

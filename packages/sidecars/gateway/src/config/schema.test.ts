@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { Field } from '@settee/mesh/internal/config-reader'
 import { assertSchemaMatchesReader } from '@settee/test-support/schema-drift'
-import { TestSite } from '../testing/index.ts'
+import { TestSite } from '@settee/test-support/gateway'
 import { readGatewayDocument } from './file.ts'
 import { gatewaySchema } from './schema.ts'
 

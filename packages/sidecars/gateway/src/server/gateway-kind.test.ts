@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ReportDirectory } from '@settee/boot/internal/reports'
 import { createManualClock, processLogger } from '@settee/kit'
-import { TestSite } from '../testing/site.ts'
+import { TestSite } from '../../test/support/site.ts'
 import { gatewayKind } from './gateway-kind.ts'
 
 test('a shortened list keeps the unhealthy gateways, and stays sorted', async () => {

@@ -48,7 +48,7 @@ const greetingTimeoutMs = 2000
 const lastRoundTimeoutMs = 5000
 
 export class SiteDirectory implements GatewayComponent {
-  /** False if the control plane is of release 0.2.0. Each id is then the site's current name. */
+  /** False if the control plane lacks the module `gateway`. Each id is then the site's name. */
   isStored = true
   readonly #gateway: GatewayContext
   /** By credentials. */
@@ -288,10 +288,8 @@ export class SiteDirectory implements GatewayComponent {
       for (const at of triesAt)
         if (peer.reportedTries.size < maxReportedTries) peer.reportedTries.add(at)
       peer.hasGreeted = true
-    } catch (error) {
-      if (!isSetteeError(error, 'SETTEE_GATEWAY_BAD_MESSAGE')) return this.#schedule(retryMs)
-      this.#noteUid(peer, '')
-      peer.hasGreeted = true
+    } catch {
+      this.#schedule(retryMs)
     }
   }
 

@@ -3,7 +3,7 @@ import { decodeObject, badMessage } from '../link/protocol.ts'
 import { uidPattern } from './protocol.ts'
 import { maxPeriods } from './try-periods.ts'
 
-/** A gateway of release 0.2.0 answers that it does not know it. @format */
+/** @format */
 export const greetingRequest = 'site.greet'
 
 /** @format */

@@ -4,7 +4,7 @@
  */
 import type { Incident } from '@settee/boot/internal'
 import type { Clock } from '@settee/kit/internal'
-import type { PhaseTwoRequest } from './phase-two.ts'
+import type { PhaseTwoCall } from './phase-two.ts'
 
 interface Failure {
   readonly action: string
@@ -35,7 +35,7 @@ export class FailingActions {
   }
 
   /** @param code empty after a success. */
-  record(site: string, { service, method, key }: PhaseTwoRequest, code: string): void {
+  record(site: string, { service, method, key }: PhaseTwoCall, code: string): void {
     let failures = this.#failures.get(site)
     if (code === '') return void failures?.delete(key)
     if (failures === undefined) this.#failures.set(site, (failures = new Map()))

@@ -109,7 +109,7 @@ export class FarActions {
 
   /** The provider's key has the name that the site had at the try. */
   async #endAction(site: string, request: PhaseTwoRequest, action: ExportedAction): Promise<void> {
-    const { from = site, isGuess = true, phase } = request
+    const { from, isGuess, phase } = request
     const call = (owner: string, flags: readonly ActionFlag[] = []): Promise<void> =>
       this.#callProvider({ site, owner, flags }, request, action)
     if (from === site && !isGuess) return call(site)
@@ -121,13 +121,6 @@ export class FarActions {
     } catch (error) {
       const owner = findOwner(error)
       if (owner === undefined) throw error
-      // A site that states no name must not learn that its key is another site's.
-      if (
-        request.from === undefined &&
-        phase === 'cancel' &&
-        !this.#directory.mayUseName(site, owner)
-      )
-        return this.failing.record(owner, request, misplaced)
       this.#checkName(site, owner)
       return call(owner)
     }
@@ -160,15 +153,8 @@ export class FarActions {
     }
     // The empty context keeps the client's connections from holding on to this request.
     const end = runWithContext({}, () => this.#methodOf(service, name))
-    const callAs = (siteName: string): Promise<unknown> => {
-      const context = forwardCaller(span ? { span } : {}, `${caller}@${siteName}`, attachments)
-      return runWithContext(context, () => end(key))
-    }
-    const result = await callAs(site).catch((error: unknown) => {
-      // `gatewayTcc` of release 0.2.0 accepts a key only from a caller with the name in that key.
-      if (owner === site || !isSetteeError(error, 'SETTEE_GATEWAY_ACTION_REFUSED')) throw error
-      return callAs(owner)
-    })
+    const context = forwardCaller(span ? { span } : {}, `${caller}@${site}`, attachments)
+    const result = await runWithContext(context, () => end(key))
     // Seata's convention: a confirm or cancel that returns false has failed.
     if (result === false) throw new Error(`${service}.${name} has returned false`)
   }

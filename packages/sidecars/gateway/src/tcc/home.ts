@@ -33,7 +33,7 @@ import { hashCallId, listAttemptsUntil, type Attempt } from './attempts.ts'
 import { FailingActions } from './failing-actions.ts'
 import { deriveKey } from './keys.ts'
 import { encodePhaseTwo, phaseTwoHandler, renamedHandler, toAuditEntry } from './phase-two.ts'
-import type { PhaseTwoRequest } from './phase-two.ts'
+import type { PhaseTwoCall } from './phase-two.ts'
 import { repeatVersion, resourcePrefix, type StoredAction } from './stored-action.ts'
 
 interface SiteResource {
@@ -109,7 +109,7 @@ export class HomeActions {
     }
     const { isStored } = this.#directory
     if (call.hasLostKey === true && !isStored) {
-      const message = `a retry would pay again, because the control plane cannot recognise it; upgrade the control plane, or list idempotency-key in sites.${site}.baggage`
+      const message = `a retry would pay again, because the control plane cannot recognise it; use a control plane with the module "gateway", or list idempotency-key in sites.${site}.baggage`
       throw gatewayError('SETTEE_GATEWAY_BAD_CALL', message)
     }
     const credential = credentialsOf(entry)[0]!
@@ -188,11 +188,7 @@ export class HomeActions {
   }
 
   /** @param storedName this site's name at the try; absent in a branch of release 0.2.0. */
-  async #send(
-    site: string,
-    request: PhaseTwoRequest,
-    storedName: string | undefined,
-  ): Promise<void> {
+  async #send(site: string, request: PhaseTwoCall, storedName: string | undefined): Promise<void> {
     const { ctx, links, config } = this.#gateway
     // The choice is random, so that one broken gateway of that site cannot block a branch.
     const candidates = links.of(site)
@@ -200,13 +196,8 @@ export class HomeActions {
     if (link === undefined) throw gatewayError('SETTEE_GATEWAY_LINK_DOWN', 'there is no link')
     const from = storedName ?? this.#directory.find(site)!.firstOwnName
     const body = encodePhaseTwo({ ...request, from, isGuess: storedName === undefined })
-    if (from === config.site)
-      return void (await link.request(phaseTwoHandler, body, requestTimeoutMs))
-    await link.request(renamedHandler, body, requestTimeoutMs).catch((cause: unknown) => {
-      if (!isSetteeError(cause, 'SETTEE_GATEWAY_BAD_MESSAGE')) throw cause
-      const message = `it was tried under the name "${from}", which a gateway of release 0.2.0 cannot end under the name "${config.site}"`
-      throw gatewayError('SETTEE_GATEWAY_ACTION_MISPLACED', message, { cause })
-    })
+    const handler = from === config.site ? phaseTwoHandler : renamedHandler
+    await link.request(handler, body, requestTimeoutMs)
   }
 }
 

@@ -12,6 +12,8 @@ const request = {
   key: 'a'.repeat(32),
   caller: 'order',
   span: undefined,
+  from: 'shop',
+  isGuess: false,
 } as const
 
 test('a request carries its position in the trace, but no baggage', () => {
@@ -25,7 +27,13 @@ test('a malformed or newer request is refused', () => {
   const decode = (fields: object) => () =>
     decodePhaseTwo(Buffer.from(JSON.stringify({ version: 1, ...request, ...fields })))
   const code = 'SETTEE_GATEWAY_BAD_MESSAGE'
-  for (const fields of [{ phase: 'try' }, { key: 'x' }, { service: 1 }, { caller: 'a\nb' }]) {
+  for (const fields of [
+    { phase: 'try' },
+    { key: 'x' },
+    { service: 1 },
+    { caller: 'a\nb' },
+    { from: undefined },
+  ]) {
     assert.throws(decode(fields), { code })
   }
   for (const text of ['', 'null', '{'])

@@ -7,7 +7,7 @@ import { isLinkKey } from './keys.ts'
 
 /** @format */
 export const phaseTwoHandler = 'tcc.end'
-/** For a try under a former name. Release 0.2.0 does not know it, and would ignore `from`. @format */
+/** For a try under a former name. @format */
 export const renamedHandler = 'tcc.endRenamed'
 
 /** It has no arguments of the try, so a site cannot cancel more than it has reserved. @format */
@@ -21,11 +21,14 @@ export interface PhaseTwoRequest {
   readonly caller: string
   /** Only its position in the trace crosses, and none of its baggage. */
   readonly span: Span | undefined
-  /** The name of the requesting site at the try. Release 0.2.0 omits it. */
-  readonly from?: string
+  /** The name of the requesting site at the try. */
+  readonly from: string
   /** Whether `from` is only the oldest name known, because release 0.2.0 has made the try. */
-  readonly isGuess?: boolean
+  readonly isGuess: boolean
 }
+
+/** A request without the names of the try. */
+export type PhaseTwoCall = Omit<PhaseTwoRequest, 'from' | 'isGuess'>
 
 const version = 1
 const maxBytes = 4096
@@ -40,25 +43,24 @@ export function decodePhaseTwo(body: Buffer): PhaseTwoRequest {
   const fields = parseObject(body)
   refuseNewerVersion('the confirm or cancel', Number(fields['version']), version)
   const { phase, service, method, key, caller, trace, from, isGuess } = fields
-  const hasOwner = typeof from === 'string' && nameForms.site.pattern.test(from)
   const isValid =
     (phase === 'confirm' || phase === 'cancel') &&
     isLinkKey(key) &&
     isName(service) &&
     isName(method) &&
     isName(caller) &&
-    (hasOwner || from === undefined)
+    typeof from === 'string' &&
+    nameForms.site.pattern.test(from)
   if (!isValid) {
     throw gatewayError('SETTEE_GATEWAY_BAD_MESSAGE', 'the confirm or cancel is malformed')
   }
   const hasTrace = typeof trace === 'string' && /^tcid=[^&]+&spid=[^&]+&sample=\w+$/.test(trace)
   const span = hasTrace ? parseSpan(trace) : undefined
-  const owner = hasOwner && { from, isGuess: isGuess === true }
-  return { phase, service, method, key, caller, span, ...owner }
+  return { phase, service, method, key, caller, span, from, isGuess: isGuess === true }
 }
 
 export function toAuditEntry(
-  { phase, service, method, key, caller, span }: PhaseTwoRequest,
+  { phase, service, method, key, caller, span }: PhaseTwoCall,
   fields: Pick<AuditEntry, 'direction' | 'site' | 'outcome' | 'code' | 'durationMs'>,
 ): AuditEntry {
   const traceId = span?.traceId ?? ''

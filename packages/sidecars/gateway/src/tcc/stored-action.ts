@@ -18,10 +18,7 @@ export interface StoredAction extends ActionName {
   readonly callId?: string
 }
 
-/**
- * The version of a branch whose try has repeated that of an earlier branch, which ends the action.
- * Release 0.2.0 refuses it, because it would confirm a key that has never been tried.
- */
+/** The version of a branch whose try has repeated that of an earlier branch, which ends the action. */
 export const repeatVersion = 2
 
 /** Returns undefined for the data of a branch that no gateway has registered. */

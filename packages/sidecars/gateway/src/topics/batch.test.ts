@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { formatVersion, struct, text } from '@settee/kit/internal/fields'
-import { blankEnvelope, checkEnvelope, checkImported } from '@settee/mq/internal/relay'
-import { position, transferItems } from '@settee/mq/internal/relay'
+import { flag, list, struct, uint } from '@settee/kit/internal/fields'
+import { blankEnvelope, checkImported } from '@settee/mq/internal/relay'
+import { envelope, toStrict } from '@settee/mq/internal/relay'
 import { batchField, decode, encode } from './batch.ts'
 
-test('odd messages cross unchanged, and in a form that release 0.3.0 accepts', () => {
+test('odd messages cross unchanged, also from a gateway of 0.4.0', () => {
   const properties = Array.from({ length: 300 }, (_, i) => ({ name: `p${i}`, value: 'a\nb' }))
   const plain = { ...blankEnvelope, topic: 'orders', id: '1', body: Buffer.from('a') }
   const changes = [
@@ -20,16 +20,17 @@ test('odd messages cross unchanged, and in a form that release 0.3.0 accepts', (
   assert.deepEqual(decode(batchField, bytes), batch)
   for (const { message } of items) checkImported(message)
 
-  const format = formatVersion('a batch', 1)
-  const old = decode(
-    struct({ format, topic: text, expected: position, items: transferItems }),
-    bytes,
-  )
-  for (const { message } of old.items) checkEnvelope(message!)
-  assert.deepEqual(
-    old.items.map(({ message }) => message!.tag),
-    ['', '_a_b_', '', ''],
-  )
+  const replaced = items.map((item) => ({ ...item, message: toStrict(item.message) }))
+  const originals = items.map(({ message }, index) => ({
+    index,
+    message: { ...message, body: Buffer.alloc(0) },
+    hasBody: message.body.length > 0,
+  }))
+  const withOriginals = Buffer.concat([
+    encode(batchField, { ...batch, items: replaced }),
+    encode(list(struct({ index: uint, message: envelope, hasBody: flag })), originals),
+  ])
+  assert.deepEqual(decode(batchField, withOriginals), batch)
   assert.throws(() => checkImported({ ...plain, tag: 'a\u0002b' }), {
     code: 'SETTEE_MQ_BAD_OPTION',
   })

@@ -10,8 +10,8 @@ import {
   uint,
   type Field,
 } from '@settee/kit/internal/fields'
-import { blankEnvelope, checkEnvelope, envelope, position } from '@settee/mq/internal/relay'
-import { toStrict, transferItems } from '@settee/mq/internal/relay'
+import { blankEnvelope, envelope, position } from '@settee/mq/internal/relay'
+import { transferItems } from '@settee/mq/internal/relay'
 import type { Envelope, Position, TransferItem } from '@settee/mq/internal/relay'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import type { SiteConfig } from '../config/model.ts'
@@ -30,7 +30,7 @@ export interface Batch {
   readonly items: readonly TransferItem[]
 }
 
-const strictBatch: Field<Batch> = struct({
+const plainBatch: Field<Batch> = struct({
   format: formatVersion('a batch of messages', 1),
   topic: text,
   expected: position,
@@ -40,26 +40,11 @@ const strictBatch: Field<Batch> = struct({
 /** The messages as they were sent, without their bodies, by their index in the batch. @format */
 const originals = list(struct({ index: uint, message: envelope, hasBody: flag }))
 
-/**
- * Releases up to 0.3.0 refuse some messages of remoting clients, which would stop the whole topic. So
- * the items have a form that they accept, and the originals follow in a field that they ignore.
- */
+/** A gateway of 0.4.0 replaces unusual messages in the items, and appends their originals. */
 export const batchField: Field<Batch> = {
-  write(writer, batch) {
-    const items = [...batch.items]
-    const changed = []
-    for (const [index, item] of batch.items.entries()) {
-      const { message } = item
-      if (message === undefined || isStrict(message)) continue
-      items[index] = { ...item, message: toStrict(message) }
-      const hasBody = message.body.length > 0
-      changed.push({ index, message: { ...message, body: blankEnvelope.body }, hasBody })
-    }
-    strictBatch.write(writer, { ...batch, items })
-    if (changed.length > 0) originals.write(writer, changed)
-  },
+  write: (writer, batch) => plainBatch.write(writer, batch),
   read(reader) {
-    const batch = strictBatch.read(reader)
+    const batch = plainBatch.read(reader)
     if ((reader as ByteReader).remaining === 0) return batch
     const items = [...batch.items]
     for (const { index, message, hasBody } of originals.read(reader)) {
@@ -72,16 +57,6 @@ export const batchField: Field<Batch> = {
     }
     return { ...batch, items }
   },
-}
-
-function isStrict(message: Envelope): boolean {
-  try {
-    // An exported message has no topic.
-    checkEnvelope({ ...message, topic: 'any' })
-    return true
-  } catch {
-    return false
-  }
 }
 
 export function encode<Value>(field: Field<Value>, value: Value): Uint8Array {

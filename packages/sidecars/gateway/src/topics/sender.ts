@@ -119,8 +119,8 @@ export class TopicSender {
     if (kind === this.discontinuity?.kind && since === this.discontinuity.since) return batch
     const message =
       kind === 'gap'
-        ? `site "${site}" no longer knows all messages of topic "${topic}" that it had confirmed; unless its ` +
-          'queue has run an earlier release, it was recreated or restored: send them again with `settee mq replay`'
+        ? `site "${site}" no longer knows all messages of topic "${topic}" that it had confirmed, so its ` +
+          'queue was recreated or restored: send them again with `settee mq replay`'
         : `site "${site}" has messages of topic "${topic}" that this queue lacks, so this queue or topic was ` +
           'recreated or restored; the export continues, but compare the data of both sites'
     const isNew = batch.discontinuity !== 'none'

@@ -19,7 +19,7 @@ import { createCertificate, Credentials, StrictAdmission } from '@settee/wire/in
 import { readAudit } from '../../src/audit/read.ts'
 import { createCalls, type Calls } from '../../src/calls/calls.ts'
 import { gatewayModule, gatewayOf } from '../../src/module.ts'
-import { TestSite, type FileFields } from '../../src/testing/site.ts'
+import { TestSite, type FileFields } from './site.ts'
 import type { AuditEntry } from '../../src/types.ts'
 
 export const protocols = ['bolt', 'dubbo', 'tri'] as const

@@ -58,11 +58,6 @@ export class Request {
     this.upgrade = readOffer(head)
   }
 
-  /** @deprecated Use `upgrade`. A released type reaches this member. */
-  get isWebSocket(): boolean {
-    return this.upgrade?.toLowerCase() === 'websocket'
-  }
-
   /** Whether the response may turn the connection into a tunnel. */
   get asksForTunnel(): boolean {
     return this.upgrade !== undefined || this.head.method === 'CONNECT'

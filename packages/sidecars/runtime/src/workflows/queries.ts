@@ -1,7 +1,6 @@
 /** The queries with which the runtime reads and purges Dapr workflows. */
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 
-/** For a control plane of 0.3.0, its JSON must start with the member `dapr`. */
 export type DaprQuery =
   /** Continues after `offset` characters of the text `index`, if the run is still `run`. */
   | {

@@ -40,7 +40,7 @@ export async function query<Response>(
     return JSON.parse(await linkOf(ctx).query(jobOfApp(appId), JSON.stringify(request))) as Response
   } catch (cause) {
     if (!isSetteeError(cause, 'SETTEE_JOB_REFUSED')) throw cause
-    const message = `workflows need a control plane of 0.3.0 or later with the workflow module: ${cause.message}`
+    const message = `workflows need a control plane with the workflow module: ${cause.message}`
     throw runtimeError('SETTEE_RUNTIME_UNIMPLEMENTED', message, { cause })
   }
 }

@@ -1,6 +1,6 @@
 /** Handlers of the admin API and the timeline. Loaded on the first admin request. */
 import { randomBytes } from 'node:crypto'
-import type { AdminHandlers, AppContext } from '@settee/boot/internal'
+import type { AdminHandlers } from '@settee/boot/internal'
 import { oneLine, several } from '@settee/kit/internal'
 import type { mqApi, TopicView } from '../api.ts'
 import type { ReplicatedQueue } from '../replication/replicated-queue.ts'
@@ -31,14 +31,13 @@ export function createHandlers(
   monitor: QueueMonitor,
   replicated?: ReplicatedQueue,
   damage?: DamageMonitor,
-  cluster?: AppContext['cluster'],
 ): Handlers {
   const handlers = {
     ...topicHandlers(broker, monitor),
     ...messageHandlers(broker),
     ...halfHandlers(broker),
     ...topicActions(broker),
-    ...queueHandlers(broker, cluster),
+    ...queueHandlers(broker),
     ...groupActions(broker),
     ...subscriptionHandlers(broker, monitor),
     ...pauseHandlers(broker),
@@ -64,8 +63,6 @@ export function createHandlers(
       replicated && replicated.replication.phase !== 'serving' ? [] : handlers.timeline(key),
     replicas,
     acceptLoss,
-    copies: replicas,
-    acceptLossOfCopies: acceptLoss,
   }
 }
 

@@ -237,7 +237,6 @@ function deliveryOf(
   return {
     group: subscription.group,
     status,
-    standing: status,
     attempt: task?.attempt ?? 0,
     reason: oneLine(task?.reason ?? ''),
     leftMs: hasDeadline ? Math.max(task.dueMs - steadyMs, 0) : 0,

@@ -1,5 +1,5 @@
 /** The handler that sets the number of a topic's queues. */
-import type { AdminHandlers, AppContext } from '@settee/boot/internal'
+import type { AdminHandlers } from '@settee/boot/internal'
 import { several } from '@settee/kit/internal'
 import type { mqApi } from '../api.ts'
 import type { Broker } from '../server/broker.ts'
@@ -7,12 +7,11 @@ import { pinQueueCount, setQueueCount } from '../server/topic-queues.ts'
 
 export function queueHandlers(
   broker: Broker,
-  cluster: AppContext['cluster'],
 ): Pick<AdminHandlers<typeof mqApi.methods>, 'setQueues'> {
   return {
     async setQueues({ topic, count }, { describe }) {
       const previousCount = broker.state.topics.get(topic)?.queues.count ?? null
-      await setQueueCount(broker, cluster?.peers, topic, count)
+      await setQueueCount(broker, topic, count)
       pinQueueCount(broker.store, topic)
       await broker.store.durable()
       const queues = several(count, 'queue')

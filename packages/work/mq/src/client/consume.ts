@@ -1,5 +1,5 @@
 /** `consume`: the module that adds a message consumer to an application. */
-import { applicationContext, defineModule } from '@settee/boot/internal'
+import { applicationContext, defineModule, isFromContext } from '@settee/boot/internal'
 import type { AppContext, FromContext, Module } from '@settee/boot/internal'
 import {
   backoffOption,
@@ -101,17 +101,13 @@ const subscriptionsKey = Symbol('subscriptions')
  */
 export function consume<Body>(
   topic: Topic<Body>,
-  handler:
-    | Handler<Body>
-    | FromContext<Handler<Body>>
-    // Deprecated: a plain `{ create }` object in place of `fromContext`.
-    | { readonly create: (ctx: AppContext) => Handler<Body> },
+  handler: Handler<Body> | FromContext<Handler<Body>>,
   options: ConsumeOptions = {},
 ): Module {
   const topicName = checkTopic(topic)
   const plan = planOf(options)
-  if (typeof handler !== 'function')
-    checkOptionNames('the handler', handler, { create: true }, badOption)
+  if (typeof handler !== 'function' && !isFromContext(handler))
+    throw badOption('the handler must be a function, or the result of fromContext()')
   return defineModule({
     name: queueSettings.name,
     summary: queueSettings.summary,

@@ -1,5 +1,4 @@
 /** Lets a relay continue under an earlier name of its group, which has the position and the keys. */
-import { isUnknownRequest } from '@settee/bolt/internal'
 import type { AppContext } from '@settee/boot/internal'
 import { messageOf, retry } from '@settee/kit/internal'
 import type { Engine } from '../protocol/engine.ts'
@@ -38,13 +37,8 @@ export function chooseGroupAtStart(
     return true
   }
   const needsFormer = async (): Promise<boolean> => {
-    try {
-      if (engine.hasGroup === undefined) return true
-      return !(await engine.hasGroup(topic, group)) && (await engine.hasGroup(topic, formerGroup))
-    } catch (error) {
-      if (isUnknownRequest(error)) return true
-      throw error
-    }
+    if (engine.hasGroup === undefined) return true
+    return !(await engine.hasGroup(topic, group)) && (await engine.hasGroup(topic, formerGroup))
   }
   const start = (isFormer: boolean): void => {
     if (signal.aborted) return

@@ -1,8 +1,7 @@
 /** The client of the embedded queue, over Settee's own protocol. */
-import { Caller, createPrecheck, isUnknownRequest, type CallerOptions } from '@settee/bolt/internal'
+import { Caller, createPrecheck, type CallerOptions } from '@settee/bolt/internal'
 import { type Clock } from '@settee/kit/internal'
 import type { Position } from '../core/position.ts'
-import { mqError } from '../errors.ts'
 import type { BroadcastBatch, BroadcastRequest } from '../protocol/broadcast.ts'
 import { maxReasonLength } from '../protocol/engine.ts'
 import type {
@@ -20,7 +19,6 @@ import type { ExportBatch, ExportRequest, ImportRequest } from '../protocol/tran
 /** Time limit of `hasId`, so that a transaction does not depend on the queue being available. */
 const hasIdLimitMs = 1000
 const topicWaitMs = 5000
-const transfer = 'transfer topics between sites'
 
 export class FrameEngine implements Engine {
   readonly renewEveryMs = 1000
@@ -84,9 +82,7 @@ export class FrameEngine implements Engine {
       const { filter, waitMs } = request
       if (filter === undefined)
         return await this.#caller.poll(exchanges.receive, request, waitMs, [])
-      return await this.#caller
-        .poll(exchanges.receiveFiltered, { ...request, filter }, waitMs, [])
-        .catch(explainOldQueue('filter messages with SQL'))
+      return await this.#caller.poll(exchanges.receiveFiltered, { ...request, filter }, waitMs, [])
     } finally {
       signal.removeEventListener('abort', this.#interrupt)
     }
@@ -99,7 +95,6 @@ export class FrameEngine implements Engine {
     signal.addEventListener('abort', this.#interrupt)
     return this.#caller
       .poll(exchanges.broadcast, request, waitMs, from === 'position' ? nothing : undefined)
-      .catch(explainOldQueue('broadcast messages'))
       .finally(() => signal.removeEventListener('abort', this.#interrupt))
   }
 
@@ -118,14 +113,12 @@ export class FrameEngine implements Engine {
   }
 
   exportMessages(request: ExportRequest): Promise<ExportBatch> {
-    return this.#caller
-      .poll(exchanges.export, request, request.waitMs)
-      .catch(explainOldQueue(transfer))
+    return this.#caller.poll(exchanges.export, request, request.waitMs)
   }
 
   importMessages(request: ImportRequest): Promise<Position> {
     const sizeBytes = request.items.reduce((sum, one) => sum + (one.message?.body.length ?? 0), 0)
-    return this.#caller.bulk(exchanges.import, request, sizeBytes).catch(explainOldQueue(transfer))
+    return this.#caller.bulk(exchanges.import, request, sizeBytes)
   }
 
   flush(): void {
@@ -144,13 +137,5 @@ export class FrameEngine implements Engine {
     this.#caller.endUnsentPolls()
     // Ignore errors: if this call fails, the pending receives fail too, which also ends them.
     if (this.#caller.isOpen) this.#caller.call(exchanges.interrupt, {}).catch(() => {})
-  }
-}
-
-function explainOldQueue(feature: string): (cause: unknown) => never {
-  return (cause) => {
-    if (!isUnknownRequest(cause)) throw cause
-    const message = `the queue runs a release that cannot ${feature}; upgrade the control plane`
-    throw mqError('SETTEE_MQ_UNSUPPORTED', message, { cause })
   }
 }

@@ -29,14 +29,8 @@ export function withHoldOptions(
         const former = findFormerGroup(error)
         if (former === undefined) throw error
         const { topic, group } = request
-        // A queue of an earlier release cannot skip the hold.
-        if (
-          isSkipped &&
-          (await engine.skipHold(topic, group).then(
-            () => true,
-            () => false,
-          ))
-        ) {
+        if (isSkipped) {
+          await engine.skipHold(topic, group)
           log.warn(
             `the new group "${group}" starts with messages of topic "${topic}" that another group has handled; if the application was renamed, they are processed twice`,
           )

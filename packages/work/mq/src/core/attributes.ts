@@ -5,8 +5,8 @@
  *     state.attributes.get(topic.id, 'owner')
  *
  * The attributes of a topic or a subscription are removed with it. Whoever sets attributes of the
- * queue must limit their number. Releases up to 0.3.0 ignore attributes, and their snapshots drop
- * them, so an attribute may be missing or outdated after such a release has run.
+ * queue must limit their number. In data that a release up to 0.3.0 has written, an attribute may
+ * be missing or outdated.
  */
 import { formatVersion, list, struct, text, uint, type Field } from '@settee/kit/internal/fields'
 import type { ByteReader } from '@settee/wire/internal'

@@ -4,8 +4,7 @@
  *     0         4          8      12      16     24    32             44
  *     | segment | position | size | order | time | tag | terms (3 × 4) |
  *
- * A message has either an order key or a chosen queue, so the two share a field. Release 0.2.0 takes
- * a chosen queue for an order key, which only makes its consumers wait more.
+ * A message has either an order key or a chosen queue, so the two share a field.
  */
 import type { RecordPlace } from '@settee/journal/internal'
 import { hash32, hash53 } from '@settee/kit/internal'

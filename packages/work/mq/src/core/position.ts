@@ -53,13 +53,8 @@ export const storedPosition: Field<StoredPosition> = struct({
   lastDiscontinuity,
 })
 
-/**
- * Fills the place where release 0.2.0 expects a position, so that later fields can follow. Version 2
- * has the same fields, and makes that release refuse data that it would apply wrongly.
- */
-export function blankPosition(isRefused: boolean): StoredPosition {
-  return { ...noPosition, format: isRefused ? 2 : 1, key: '', topic: '' }
-}
+/** Fills the place of a position in a record, so that later fields can follow. */
+export const blankPosition: StoredPosition = { ...noPosition, format: 2, key: '', topic: '' }
 
 /** The prefix of the groups that hold the messages that have not crossed to a site. */
 export const siteGroupPrefix = '%SITE%'

@@ -32,7 +32,6 @@ export class QueueLayout {
   /** The oldest first. */
   earlier: readonly ValueOf<typeof generation>[] = []
 
-  /** Whether releases up to 0.3.0 put each message into the same queue. */
   get isDefault(): boolean {
     return this.count === defaultQueueCount && this.earlier.length === 0
   }

@@ -6,9 +6,6 @@
  *     queue    a b a b a b a b a b
  *              ✓ ✓ ✓ │   ✓   ✓           a has committed 7, b has committed 2
  *                    cursor              two messages are finished ahead of the cursor
- *
- * Release 0.2.0 ignores all of this, and delivers the messages ahead of the cursor again. It would
- * add a second task for a message that has one there, so it is made to refuse such a state.
  */
 import {
   flag,
@@ -41,8 +38,6 @@ export interface Commit {
   readonly consumer: string
   readonly acknowledged: readonly number[]
   readonly acknowledgedBytes: number
-  /** Set if the record puts a task at or after the cursor. It is only written. */
-  readonly leavesTaskAhead?: boolean
 }
 
 const storedProgress = struct({
@@ -55,14 +50,11 @@ const storedProgress = struct({
 })
 const movedList = list(flag, maxQueueCount)
 
-/** Version 2 is for more than 8 queues. A list then follows, which replaces the bits. */
+/** Version 1 has the moved queues as bits, and version 2 as a list that follows. */
 export const queueProgress: Field<QueueProgress> = {
   write(writer, progress) {
-    const { movedQueues } = progress
-    const isList = hasManyQueues(progress)
-    const movedBits = isList ? 0 : movedQueues.reduceRight((bits, one) => 2 * bits + Number(one), 0)
-    storedProgress.write(writer, { ...progress, format: isList ? 2 : 1, movedBits })
-    if (isList) movedList.write(writer, movedQueues)
+    storedProgress.write(writer, { ...progress, format: 2, movedBits: 0 })
+    movedList.write(writer, progress.movedQueues)
   },
   read(reader) {
     const { format, movedBits, ...progress } = storedProgress.read(reader)
@@ -74,7 +66,7 @@ export const queueProgress: Field<QueueProgress> = {
   },
 }
 
-export const commit: Field<Omit<Commit, 'leavesTaskAhead'>> = struct({
+export const commit: Field<Commit> = struct({
   progress: queueProgress,
   consumer: text,
   acknowledged: list(uint),

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
-import { storedPosition } from './position.ts'
 import { resizeProgress, toCommit } from './queue-progress.ts'
 import { decodeRecord, encodeRecord, type Content } from './records.ts'
 import { goldenRecords } from '../../test/support/core/golden.ts'
@@ -63,21 +62,17 @@ it('a record kind without golden bytes is treated as one of a newer release', ()
   assert.throws(() => decode(next + goldenRecords.tick.slice(2)), { code: 'SETTEE_FIELD_FORMAT' })
 })
 
-it('a commit follows a position that release 0.2.0 reads, or refuses if a task is ahead', () => {
-  const commit = { ...toCommit(resizeProgress(8)), acknowledged: [3], consumer: 'ann' }
-  const encode = (content: Content<'admitted'>): Buffer => {
-    const writer = new ByteWriter()
-    encodeRecord(writer, { kind: 'admitted', at: 1, steadyMs: 2, content })
-    return Buffer.from(writer.bytes())
-  }
-  const admission = { id: 2, cursor: 1, work: [] }
-  for (const [leavesTaskAhead, format] of [
-    [false, 1],
-    [true, 2],
-  ] as const) {
-    const bytes = encode({ ...admission, commit: { ...commit, leavesTaskAhead } })
-    const position = storedPosition.read(new ByteReader(bytes.subarray(encode(admission).length)))
-    assert.deepEqual([position.format, position.key], [format, ''])
-    assert.deepEqual(decode(bytes.toString('hex')).content, { ...admission, commit })
-  }
+it('a commit is read as this release writes it, and as release 0.3.0 wrote it', () => {
+  const progress = resizeProgress(8)
+  const movedQueues = progress.movedQueues.with(1, true)
+  const commit = { ...toCommit({ ...progress, movedQueues }), acknowledged: [3], consumer: 'ann' }
+  const content: Content<'admitted'> = { id: 2, cursor: 1, work: [], commit }
+  const writer = new ByteWriter()
+  encodeRecord(writer, { kind: 'admitted', at: 1, steadyMs: 2, content })
+  const stored = [
+    Buffer.from(writer.bytes()).toString('hex'),
+    '0900000000000000010000000000000002020100000000000000000000000008000000000000000000020008000000000000000000000000000000000003616e6e010300',
+    '0900000000000000010000000000000002020100010000000000000000000008000000000000000000020008000000000000000000000000000000000003616e6e010300',
+  ]
+  for (const hex of stored) assert.deepEqual(decode(hex).content, content)
 })

@@ -35,7 +35,7 @@ export const policy = struct({
 export const place = struct({ segment: uint, position: uint, sizeBytes: uint })
 export const workFields = { offset: uint, order: uint, sizeBytes: uint, at: uint }
 
-/** Adds an optional last field for a transfer between sites. Earlier releases ignore it. */
+/** Adds an optional last field for a transfer between sites. */
 function withPosition<Value extends object>(
   field: Field<Value>,
 ): Field<Value & { readonly position?: StoredPosition | undefined }> {
@@ -55,7 +55,7 @@ function withPosition<Value extends object>(
 const admissionFields = { id: uint, cursor: uint, work: list(struct(workFields)) }
 const admission = struct(admissionFields)
 
-/** It may end with a position, or with a blank position and a commit, which 0.2.0 ignores. */
+/** It may end with a position, or with a blank position and a commit. */
 const admitted: Field<
   ValueOf<typeof admission> & {
     readonly position?: StoredPosition | undefined
@@ -66,7 +66,7 @@ const admitted: Field<
     admission.write(writer, value)
     if (value.position !== undefined) storedPosition.write(writer, value.position)
     else if (value.commit !== undefined) {
-      storedPosition.write(writer, blankPosition(value.commit.leavesTaskAhead === true))
+      storedPosition.write(writer, blankPosition)
       commit.write(writer, value.commit)
     }
   },
@@ -94,10 +94,7 @@ export const storedFilters = struct({
 
 const subscribedFields = struct({ topicId: uint, group: text, policy, startsAtEnd: flag })
 
-/**
- * The group's filters are an optional last field. Releases up to 0.2.0 ignore it and see no tags, so
- * they keep every message for the group.
- */
+/** The group's filters are an optional last field. */
 const subscribed: Field<ValueOf<typeof subscribedFields> & { readonly policy: Selection }> = {
   write(writer, value) {
     const { filters } = value.policy
@@ -121,7 +118,7 @@ const fields = {
   topicAdded: struct({ name: text }),
   topicRemoved: struct({ topicId: uint }),
   message,
-  /** Without rows, it only carries attributes, and has no effect in earlier releases. */
+  /** Without rows, it only carries attributes. */
   due: withAttributes(struct({ rows: list(uint) })),
   recalled: struct({ row: uint, id: text }),
   halfEnded: struct({ name: text, isCommit: flag }),

@@ -2,8 +2,6 @@
  * The offsets of delivered retries in their group's retry queue. A client commits such an offset
  * when it has finished, perhaps hours later and on another connection, so a place outlasts the lease
  * of its task. It ends with an outcome, or with a lease that names no place.
- *
- * Releases up to 0.3.0 ignore places, and deliver these retries again.
  */
 import { flag, formatVersion, list, struct, uint, type Field } from '@settee/kit/internal/fields'
 import type { ByteReader } from '@settee/wire/internal'

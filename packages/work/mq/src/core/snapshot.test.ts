@@ -18,30 +18,32 @@ function restore(hex: string): QueueState {
   return state
 }
 
-it('a snapshot is written in the released file format, also after a restart', () => {
-  assert.equal(encode(appendEveryKind().state), goldenSnapshot)
-  assert.equal(encode(restore(goldenSnapshot)), goldenSnapshot)
+/** The same state in version 2, with all later parts, which are empty. */
+const newestSnapshot = `01${goldenSnapshot.slice(2)}000000000000000000010000`
+
+it('a snapshot is written in the newest format, also after a restart', () => {
+  assert.equal(encode(appendEveryKind().state), newestSnapshot)
+  for (const hex of [goldenSnapshot, newestSnapshot])
+    assert.equal(encode(restore(hex)), newestSnapshot)
 })
 
 it('a snapshot holds all of the state but the entries of written pages', () => {
   const { state, topic } = appendEveryKind()
   topic.pageOf(0)!.entries = undefined
   state.revivalCount = 0
-  assert.deepEqual(restore(goldenSnapshot), state)
+  for (const hex of [goldenSnapshot, newestSnapshot]) assert.deepEqual(restore(hex), state)
 })
 
 it('a snapshot of a newer release is refused', () => {
   assert.throws(() => restore(`02${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
 })
 
-it('the finished counts of removed groups are appended after the bytes that earlier releases read', () => {
+it('the finished counts of removed groups are kept, and read from a snapshot that ends with them', () => {
   const { state, topic } = appendEveryKind()
   topic.finishedCount = 2
-  const hex = encode(state)
-  assert.ok(hex.startsWith(goldenSnapshot))
-  assert.equal(restore(hex).topicsById.get(topic.id)!.finishedCount, 2)
-  const newer = `${goldenSnapshot}01${hex.slice(goldenSnapshot.length + 2)}`
-  assert.throws(() => restore(newer), { code: 'SETTEE_FIELD_FORMAT' })
+  for (const hex of [encode(state), `${goldenSnapshot}00010102`])
+    assert.equal(restore(hex).topicsById.get(topic.id)!.finishedCount, 2)
+  assert.throws(() => restore(`${goldenSnapshot}01010102`), { code: 'SETTEE_FIELD_FORMAT' })
 })
 
 it('a reused id is still known after a restart', () => {

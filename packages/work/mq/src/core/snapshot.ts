@@ -16,7 +16,7 @@ import {
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { storedAttributes } from './attributes.ts'
 import { bytesOf, copyToView, entryBytes, missingPlace, readEntry, writeEntry } from './entry.ts'
-import { blankPosition, storedPosition } from './position.ts'
+import { storedPosition } from './position.ts'
 import { storedLayout } from './queue-layout.ts'
 import { queueProgress } from './queue-progress.ts'
 import { place, policy, storedFilters, workFields } from './records.ts'
@@ -89,45 +89,31 @@ const snapshot = struct({
   delayed: struct({ firstFree: uint, rows: bytes }),
 })
 
-/** Follows the snapshot in version 2, which is used only if a topic has other than 8 queues. */
+// These parts follow in this order. A snapshot of version 1 has no layouts, and one that a release up
+// to 0.4.0 has written may end after any part.
 const layouts = list(struct({ id: uint, queues: storedLayout }))
-
-/**
- * Additional data that is written after the snapshot, and is omitted if it would be empty. Release
- * 6ed8e4b ignores it.
- */
 const appendix = struct({
   format: formatVersion('the appendix of the snapshot of the queue', 1),
   topics: list(struct({ id: uint, finishedCount: uint })),
 })
-
-/** Follows the appendix if there are any. Releases up to 0.2.0 ignore it. */
 const positions = list(storedPosition)
-
-/** Follows the positions if there are any. Releases up to 0.2.0 ignore it. */
 const progresses = list(struct({ id: uint, progress: queueProgress }))
-
-/** Follows the progresses if a group has filters. Releases up to 0.2.0 ignore it. */
 const groupFilters = list(struct({ id: uint, stored: storedFilters }))
-
-/** Follows the attributes if a group has used its retry queue. Releases up to 0.3.0 ignore it. */
+// The attributes are here.
 const retryQueues = list(struct({ id: uint, end: uint, stored: storedPlaces }))
-
-/**
- * Follows the retry queues if a half message has a producer group: that of each, or an empty text.
- * Releases up to 0.3.0 ignore it.
- */
+/** The producer group of each half message, or an empty text. */
 const halfGroups = list(text)
 
 const noEntries = new Uint8Array(0)
 
 export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
-  const resized = [...state.topics.values()].filter(({ queues }) => !queues.isDefault)
+  const topics = [...state.topics.values()]
+  const subscriptions = [...state.subscriptions.values()]
   snapshot.write(writer, {
-    format: resized.length > 0 ? 2 : 1,
+    format: 2,
     counts: state,
-    topics: Array.from(state.topics.values(), saveTopic),
-    subscriptions: Array.from(state.subscriptions.values(), saveSubscription),
+    topics: topics.map(saveTopic),
+    subscriptions: subscriptions.map(saveSubscription),
     halves: Array.from(state.halves, ([name, half]) => {
       const view = copyToView(noEntries, entryBytes)
       writeEntry(view, 0, half.entry)
@@ -137,33 +123,25 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
     recent: state.recent.save(),
     delayed: state.delayed.save(),
   })
-  if (resized.length > 0) layouts.write(writer, resized)
-  const topics = [...state.topics.values()].filter(({ finishedCount }) => finishedCount > 0)
-  const filtered = [...state.subscriptions.values()].flatMap(({ id, policy: { filters } }) =>
-    filters === undefined ? [] : [{ id, stored: { format: 1 as const, filters } }],
-  )
-  const committed = [...state.subscriptions.values()].flatMap(({ id, progress }) =>
+  const resized = topics.filter(({ queues }) => !queues.isDefault)
+  const committed = subscriptions.flatMap(({ id, progress }) =>
     progress === undefined ? [] : { id, progress },
   )
-  const attributes = state.attributes.save()
-  const retried = [...state.subscriptions.values()].flatMap(({ id, retries: { end, places } }) =>
+  const filtered = subscriptions.flatMap(({ id, policy: { filters } }) =>
+    filters === undefined ? [] : [{ id, stored: { format: 1 as const, filters } }],
+  )
+  const retried = subscriptions.flatMap(({ id, retries: { end, places } }) =>
     end === 0 ? [] : [{ id, end, stored: { format: 1 as const, places: [...places.values()] } }],
   )
-  const groups = Array.from(state.halves.values(), ({ group = '' }) => group)
-  const groupCount = groups.filter((group) => group !== '').length
-  const lastCount = groupCount + attributes.length + retried.length
-  const laterCount = state.positions.size + committed.length + filtered.length + lastCount
-  if (topics.length + laterCount > 0) appendix.write(writer, { format: 1, topics })
-  const hasTaskAhead = state.subscriptions
-    .values()
-    .some((one) => one.progress !== undefined && one.hasTaskFrom(one.cursor))
-  const guards = hasTaskAhead ? [blankPosition(true)] : []
-  if (laterCount > 0) positions.write(writer, [...state.positions.values(), ...guards])
-  if (committed.length + filtered.length + lastCount > 0) progresses.write(writer, committed)
-  if (filtered.length + lastCount > 0) groupFilters.write(writer, filtered)
-  if (lastCount > 0) storedAttributes.write(writer, attributes)
-  if (retried.length + groupCount > 0) retryQueues.write(writer, retried)
-  if (groupCount > 0) halfGroups.write(writer, groups)
+  const producerGroups = Array.from(state.halves.values(), ({ group = '' }) => group)
+  layouts.write(writer, resized)
+  appendix.write(writer, { format: 1, topics: topics.filter((one) => one.finishedCount > 0) })
+  positions.write(writer, [...state.positions.values()])
+  progresses.write(writer, committed)
+  groupFilters.write(writer, filtered)
+  storedAttributes.write(writer, state.attributes.save())
+  retryQueues.write(writer, retried)
+  halfGroups.write(writer, producerGroups)
 }
 
 /** Restores a snapshot into an empty state. Throws SETTEE_FIELD_FORMAT. */

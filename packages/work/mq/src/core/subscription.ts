@@ -164,11 +164,6 @@ export class Subscription {
     return this.leases.open.get(offset) ?? this.leases.dead.get(offset)
   }
 
-  hasTaskFrom(start: number): boolean {
-    const { open, dead } = this.leases
-    return [open, dead].some((tasks) => tasks.keys().some((offset) => offset >= start))
-  }
-
   /**
    * Whether the task is ready for delivery. False for a task that a replay or a skip has replaced.
    */

@@ -9,7 +9,6 @@
  */
 import path from 'node:path'
 import type { AppContext, Cluster } from '@settee/boot/internal'
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { tablesOf } from '@settee/boot/internal/tables'
 import { nodeFiles } from '@settee/journal/internal'
 import { messageOf, runWithContext, type Timer } from '@settee/kit/internal'
@@ -91,7 +90,7 @@ export class QueueMove {
     const { choice, findDamage } = this.#queue
     if (cluster === undefined || tablesOf(this.#ctx) === undefined)
       throw refuse('the journal is not in PostgreSQL or MySQL; restore a backup into one first')
-    const obstacle = describeEarlierNode(cluster.peers, 4) ?? findDamage()
+    const obstacle = findDamage()
     if (obstacle !== undefined) throw refuse(obstacle)
     const flags = to === 'folder' ? '--data and without --mq.store' : 'no --mq.store'
     if (!choice.allows(to))

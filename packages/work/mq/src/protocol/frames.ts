@@ -5,7 +5,6 @@
 import { defineProtocol, exchange } from '@settee/bolt/internal'
 import { taskOutcomeKinds } from '@settee/kit/internal'
 import { flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/internal/fields'
-import type { ByteReader } from '@settee/wire/internal'
 import { position } from '../core/position.ts'
 import { mqErrors } from '../errors.ts'
 import { broadcastBatch, broadcastRequest } from './broadcast.ts'
@@ -34,24 +33,21 @@ const receiveFields = {
   waitMs: uint,
 }
 
-/** An optional last byte of a response, which earlier releases neither write nor read. */
-const trailingFlag: Field<boolean | undefined> = {
+const optionalFlag: Field<boolean | undefined> = {
   write: (writer, value) => flag.write(writer, value === true),
-  read: (reader) => (reader as ByteReader).remaining > 0 && flag.read(reader),
+  read: (reader) => flag.read(reader),
 }
 const stored: Field<Stored> = struct<Stored>({
   offset: uint,
   recallHandle: text,
-  isDuplicate: trailingFlag,
+  isDuplicate: optionalFlag,
 })
 
 export const exchanges = {
   send: exchange('send', envelope, stored),
-  /** Earlier releases reject this request. */
   hasId: exchange('hasId', struct({ topic: text, id: text }), flag),
   recall: exchange('recall', struct({ topic: text, recallHandle: text }), flag),
   receive: exchange('receive', struct(receiveFields), deliveries),
-  /** Releases up to 0.2.0 reject these two requests, so they cannot ignore a filter. */
   receiveFiltered: exchange(
     'receiveFiltered',
     struct({ ...receiveFields, filter: text }),
@@ -71,16 +67,14 @@ export const exchanges = {
     }),
     emptyStruct,
   ),
-  /** Releases up to 0.2.0 reject these two requests. */
   export: exchange('export', exportRequest, exportBatch),
   import: exchange('import', importRequest, position),
-  /** Releases up to 0.2.0 reject this request. */
   hasGroup: exchange('hasGroup', struct(subscription), flag),
-  /** Creates a group that is on hold. Releases up to 0.2.0 reject this request. */
+  /** Creates a group that is on hold. */
   skipHold: exchange('skipHold', struct(subscription), emptyStruct),
   /**
    * Lists the topics with the prefix that the client may consume. It waits while the list has the
-   * given digest. Releases up to 0.2.0 reject this request.
+   * given digest.
    */
   listTopics: exchange(
     'listTopics',

@@ -8,7 +8,6 @@ interface GroupHold {
   readonly former: string
 }
 
-/** Clients up to 0.3.0 match " is on hold: ", and cut the message at " If the application". */
 export function groupHoldError({ topic, group, former }: GroupHold, advice: string): SetteeError {
   const message =
     `the new group "${group}" is on hold: it would receive messages of topic "${topic}" that "${former}" has ` +
@@ -20,10 +19,5 @@ export function groupHoldError({ topic, group, former }: GroupHold, advice: stri
 export function findFormerGroup(error: unknown): string | undefined {
   if (!isSetteeError(error, 'SETTEE_MQ_REFUSED')) return undefined
   const { formerGroup } = error.details
-  return typeof formerGroup === 'string' ? formerGroup : formerGroupOfOldRelease(error.message)
-}
-
-/** A queue up to 0.3.0 sends no details. */
-function formerGroupOfOldRelease(message: string): string | undefined {
-  return /^the new group \S+ is on hold: .*? that "?([^" ]+)"? has /.exec(message)?.[1]
+  return typeof formerGroup === 'string' ? formerGroup : undefined
 }

@@ -48,9 +48,8 @@ const last = maxPropertyCount - 1
 const storedList = list(struct({ name: text, value: text }), maxPropertyCount)
 
 /**
- * The stored form of a message's properties. Releases up to 0.3.0 cannot read more than 128, so the
- * last item of a longer list holds all the rest. It uses the separators of RocketMQ's remoting
- * protocol, so that the remoting clients of such a release still get each property. @format
+ * The stored form of a message's properties. The list has at most 128 items, so the last item of a
+ * longer list holds all the rest, with the separators of RocketMQ's remoting protocol. @format
  */
 const properties: Field<readonly Property[]> = {
   write(writer, all) {

@@ -10,7 +10,7 @@
  */
 import type { Label, DirectoryState } from '../core/in-sync-set.ts'
 
-/** A protocol change that older releases would misread needs a new channel name. */
+/** A protocol change that the previous release would misread needs a new channel name. */
 export const replicationChannel = 'mq-copy-1'
 /** Files are compared and sent in blocks of this size. */
 export const defaultBlockBytes = 2 ** 20
@@ -65,7 +65,7 @@ export interface Verbs {
   /** Renames a staged file to its final name. */
   publish: [FileRef, void]
   write: [FilePosition & WithBytes, void]
-  /** Replaces damaged bytes. Older releases do not support it. */
+  /** Replaces damaged bytes. */
   patch: [FilePosition & WithBytes, void]
   remove: [FileRef, void]
   repair: [Repair, void]

@@ -1,5 +1,5 @@
 /**
- * A topic with a dot has two spellings. RocketMQ and earlier releases allow no dot, so it is stored
+ * A topic with a dot has two spellings. RocketMQ allows no dot, so it is stored
  * and sent in the form that the runtime gives it. Convert a name where it enters from a user.
  *
  *     written: invoice.paid        stored: invoice%2Epaid

@@ -16,13 +16,9 @@ const fields = struct<InSyncSet>({
   members: list(struct({ id: text, address: text })),
   index: uint,
 })
-/**
- * Ends the stored address of an unused replica. A leader of an earlier release corrects that
- * address before it confirms a write, whereas it would leave a new field in place.
- * @format
- */
+/** Ends the stored address of an unused replica. @format */
 const unusedSuffix = ' (unused)'
-/** The bits of a snapshot's optional last byte, which earlier releases ignore. @format */
+/** The bits of a snapshot's optional last byte. @format */
 const bits = { wasReplicated: 1, isLeftOut: 2 }
 
 /** Each command replaces the whole in-sync set. */

@@ -225,16 +225,10 @@ export class ReplicatedQueue {
   }
 
   #registerMetrics(): void {
-    const inSyncCount = (): number => this.replication.inSyncSet.members.length
-    const isInSync = (): number => Number(!this.localReplica.isBehind)
-    const dropCount = (): number => this.replication.dropCount
     metrics.register(this.#ctx.meter, {
-      settee_mq_replicas_in_sync: inSyncCount,
-      settee_mq_copies: inSyncCount,
-      settee_mq_replica_is_in_sync: isInSync,
-      settee_mq_copy_complete: isInSync,
-      settee_mq_replicas_dropped_total: dropCount,
-      settee_mq_copies_dropped_total: dropCount,
+      settee_mq_replicas_in_sync: () => this.replication.inSyncSet.members.length,
+      settee_mq_replica_is_in_sync: () => Number(!this.localReplica.isBehind),
+      settee_mq_replicas_dropped_total: () => this.replication.dropCount,
       settee_mq_repairs_total: () => this.replication.repairs.count,
     })
   }

@@ -43,8 +43,6 @@ export interface BrokerOptions extends StoreOptions {
   readonly readFreeBytes?: () => Promise<number>
   /** Whether access rules restrict who consumes a topic. Default: never. */
   readonly isProtected?: (topic: string, group: string) => boolean
-  /** Describes a node of the cluster that may run release 0.2.0 or earlier. Default: none. */
-  readonly findEarlierNode?: () => string | undefined
 }
 
 const maxWaitMs = 60_000
@@ -62,7 +60,6 @@ export class Broker {
   readonly newGroups: NewGroups = new NewGroups(this, (text) => this.#log.warn(text))
   readonly #log: Logger
   readonly #isProtected: (topic: string, group: string) => boolean
-  readonly #findEarlierNode: BrokerOptions['findEarlierNode']
   readonly #forwarder: DeadLetterForwarder
   readonly #dispatcher: Dispatcher
   readonly #loop: DispatchLoop
@@ -75,7 +72,6 @@ export class Broker {
     this.leftovers = new Leftovers(this, log)
     this.#log = log
     this.#isProtected = options.isProtected ?? (() => false)
-    this.#findEarlierNode = options.findEarlierNode
     const wake = (subscription: Subscription): void => this.#loop.wake(subscription)
     this.#forwarder = new DeadLetterForwarder(this, wake, this.#isProtected)
     this.#loop = new DispatchLoop(this.store, this.retention, log, () => {
@@ -328,7 +324,7 @@ export class Broker {
       throw badOption(`the group "${group}" is reserved for a gateway; use another name`, 'group')
     const existingSubscription = this.state.subscriptionOf(topic, group)
     if (filter !== undefined && !existingSubscription?.policy.filters?.includes(filter))
-      this.checkNewFilter(filter)
+      parseFilter(filter)
     const selection = selectionOf(request)
     if (existingSubscription === undefined) {
       this.newGroups.admit(request, consumer)
@@ -342,18 +338,6 @@ export class Broker {
     if (maxAttempts === 0 || maxAttempts === existingSubscription.policy.maxAttempts)
       return existingSubscription
     return this.appendSubscription(topic, group, { maxAttempts }, false)
-  }
-
-  /**
-   * Call this before a filter is stored. A node of an earlier release would drop the filter when it
-   * becomes the leader.
-   * @throws SETTEE_MQ_BAD_FILTER, _UNSUPPORTED.
-   */
-  checkNewFilter(filter: string): void {
-    parseFilter(filter)
-    const problem = this.#findEarlierNode?.()
-    if (problem !== undefined)
-      throw mqError('SETTEE_MQ_UNSUPPORTED', `SQL filters need release 0.3.0, but ${problem}`)
   }
 
   /**

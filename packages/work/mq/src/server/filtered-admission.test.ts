@@ -93,16 +93,6 @@ it('a bad filter is refused before the group is created or changed', async () =>
   assert.deepEqual(fixture.group.policy.filters, [europe.filter])
 })
 
-it('a filter is refused while a node of an earlier release could become the leader', async () => {
-  const fixture = await startBroker()
-  fixture.earlierNode = 'the node a:1 is of release 0.2.0'
-  const refusal = { code: 'SETTEE_MQ_UNSUPPORTED', message: /SQL filters .* a:1/ }
-  await assert.rejects(fixture.take(europe), refusal)
-  await fixture.take(paid)
-  await assert.rejects(fixture.take(europe), refusal)
-  assert.equal(fixture.group.policy.filters, undefined)
-})
-
 const changes = [
   ['a filter to another', asia, europe, 'a', 'e'],
   ['tags to a filter', paid, europe, 'p', 'e'],

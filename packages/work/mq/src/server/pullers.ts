@@ -7,6 +7,7 @@
  */
 import { isPullerName } from '../core/puller-name.ts'
 import type { Filterable } from '../core/filter/match.ts'
+import { parseFilter } from '../core/filter/parse.ts'
 import type { Selection } from '../core/selection.ts'
 import type { Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
@@ -23,7 +24,6 @@ export interface Puller {
 /** What pullers need from the broker. */
 interface Host {
   readonly leftovers: { onUse(subscription: Subscription, kind: 'remoting'): void }
-  checkNewFilter(filter: string): void
 }
 
 export class Pullers {
@@ -47,7 +47,7 @@ export class Pullers {
     const { pullers, rollouts } = this.#loop.dispatcher
     this.refuseIfLeased(subscription)
     for (const filter of selection.filters ?? []) {
-      if (!subscription.policy.filters?.includes(filter)) this.#broker.checkNewFilter(filter)
+      if (!subscription.policy.filters?.includes(filter)) parseFilter(filter)
     }
     rollouts.join(subscription, puller.name, selection)
     // This drops a replaced filter now if the group has caught up, before a seek can delay that.

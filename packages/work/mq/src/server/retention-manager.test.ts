@@ -19,7 +19,7 @@ it('a job never runs concurrently, pauses after a failure, and its problem is lo
   runs[1]!.reject(new Error('much'))
   assert.deepEqual([await runAfter(5000), await runAfter(60_000)], [3, 3])
   const message = 'it rains: much'
-  assert.deepEqual([...retention.problems.values()], [{ message, sentence: message, since: 1e12 }])
+  assert.deepEqual([...retention.problems.values()], [{ message, since: 1e12 }])
   runs[2]!.resolve()
   retention.stop()
   assert.equal(await runAfter(0), 3)

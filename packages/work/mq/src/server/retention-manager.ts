@@ -15,8 +15,6 @@ import type { Store } from './store.ts'
 /** A background job that currently fails. */
 export interface Problem {
   readonly message: string
-  /** @deprecated Use `message`. */
-  readonly sentence: string
   readonly since: number
 }
 
@@ -201,7 +199,6 @@ export class RetentionManager {
     const message = `${problemKey}: ${messageOf(error)}`
     this.problems.set(problemKey, {
       message,
-      sentence: message,
       since: existingProblem?.since ?? this.#store.clock.now(),
     })
     this.#lastSeenMs.set(problemKey, this.#store.steadyMs)

@@ -229,11 +229,6 @@ export class Store {
     return Math.min(allowedCount, Math.max(guaranteedCount, share))
   }
 
-  /** @deprecated Use {@link taskCapacityFor}. */
-  roomFor(subscription: Subscription, count: number): number {
-    return this.taskCapacityFor(subscription, count)
-  }
-
   writeFullPages(): void {
     for (const [{ offset, entries }, { id }] of this.state.unwritten) {
       this.append('page', { topicId: id, offset, entries: bytesOf(entries!) })

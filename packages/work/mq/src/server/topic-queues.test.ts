@@ -14,8 +14,7 @@ import { readTopic } from './topic-reader.ts'
 const range = (length: number) => Array.from({ length }, (_, i) => i)
 const keyed = (prefix: string, count: number) => range(count).map((i) => ({ orderKey: prefix + i }))
 const plain = (count: number) => range(count).map(() => ({}))
-const resize = ({ broker }: BrokerFixture, count: number) =>
-  setQueueCount(broker, [], 'orders', count)
+const resize = ({ broker }: BrokerFixture, count: number) => setQueueCount(broker, 'orders', count)
 
 let sentCount = 0
 async function send({ broker }: BrokerFixture, changes: readonly Partial<Envelope>[]) {
@@ -141,9 +140,7 @@ it('a refused number creates no topic', async () => {
   const f = await startBroker()
   for (const count of [0, 257, 1.5])
     await assert.rejects(resize(f, count), { code: 'SETTEE_MQ_BAD_OPTION' })
-  const peers = [{ address: 'b:1', version: '0.3.0', isReachable: true }]
-  await assert.rejects(setQueueCount(f.broker, peers, 'orders', 4), /upgrade all nodes first/)
   assert.equal(f.broker.state.topics.size, 0)
-  await setQueueCount(f.broker, peers, 'orders', 8)
+  await setQueueCount(f.broker, 'orders', 8)
   assert.equal(f.broker.topicOf('orders').queues.isDefault, true)
 })

@@ -1,5 +1,4 @@
 /** Sets the number of queues of a topic. The rules are in core/queue-layout.ts. */
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { pinnedCountName } from '../core/operator-options.ts'
 import { defaultQueueCount, maxQueueCount } from '../core/queue-id.ts'
 import { KeyFilterBuilder } from '../core/queue-layout.ts'
@@ -12,20 +11,16 @@ import type { Store } from './store.ts'
 
 /**
  * Creates the topic if needed, and resolves when the number is on disk.
- * @throws SETTEE_MQ_BAD_OPTION, _FULL, _REFUSED, _UNSUPPORTED.
+ * @throws SETTEE_MQ_BAD_OPTION, _FULL, _REFUSED.
  */
 export async function setQueueCount(
   broker: Pick<Broker, 'store' | 'openTopic'>,
-  peers: Parameters<typeof describeEarlierNode>[0],
   name: string,
   count: number,
 ): Promise<void> {
   const { store } = broker
   checkRange('queues', count, 1, maxQueueCount)
-  const problem = describeEarlierNode(peers, 4)
   const current = store.state.topics.get(name)?.queues.count ?? defaultQueueCount
-  if (count !== current && problem !== undefined)
-    throw mqError('SETTEE_MQ_UNSUPPORTED', `the number of queues cannot be set yet: ${problem}`)
   const topic = broker.openTopic(name)
   if (count !== current) await resize(store, topic, count)
   await store.durable()

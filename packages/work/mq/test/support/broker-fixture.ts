@@ -39,8 +39,6 @@ export class BrokerFixture {
   /** How far the wall clock was moved. */
   jumpMs = 0
   freeBytes = Infinity
-  /** Describes a node of an earlier release. */
-  earlierNode: string | undefined
   /** Why the log's database does not confirm writes. */
   stall: string | undefined
   broker!: Broker
@@ -90,7 +88,6 @@ export class BrokerFixture {
       clock,
       log: { ...processLogger, info: logLine, warn: logLine },
       readFreeBytes: async () => this.freeBytes,
-      findEarlierNode: () => this.earlierNode,
       findStall: () => this.stall,
       onFailed: (error) => this.failures.push(error),
     })

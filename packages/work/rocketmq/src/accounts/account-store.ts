@@ -1,7 +1,4 @@
-/**
- * The imported accounts. They have a journal stream of their own, so that release 0.3.0 refuses
- * the journal instead of ignoring their limits.
- */
+/** The imported accounts, in a journal stream of their own. */
 import { JsonCommands, type AppContext, type Incident } from '@settee/boot/internal'
 import { refuseUnknownKind, Secret, several } from '@settee/kit/internal'
 import { mqError } from '@settee/mq/internal/protocol'

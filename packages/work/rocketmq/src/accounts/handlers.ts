@@ -1,6 +1,5 @@
 /** Lists, imports and removes accounts. */
 import type { ApiCall, ApiHandlers, AppContext } from '@settee/boot/internal'
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { isServiceToken } from '@settee/kit/internal'
 import type { Broker } from '@settee/mq/internal/broker'
 import { badOption, mqError } from '@settee/mq/internal/protocol'
@@ -46,9 +45,6 @@ export function createAccountHandlers(
     }),
     async importAccounts(request, call) {
       const before = store.table
-      // If accounts are stored, all nodes can read them.
-      const problem = before.version === 0 && describeEarlierNode(ctx.cluster?.peers, 4)
-      if (problem) throw mqError('SETTEE_MQ_REFUSED', `accounts cannot be imported yet: ${problem}`)
       checkKeys(request)
       const warnings = checkAddresses(request)
       const after = await merge(store, request)

@@ -44,7 +44,6 @@ export function queueCountOf({ topics }: QueueState, topic: string): number {
 export function placeMessage(message: Envelope, placement: Placement): Envelope {
   const { queueId, queueCount, flag } = placement
   const orderKey = message.deliverAt + message.delayMs > 0 ? '' : orderKeyOf(placement)
-  // They come first, because release 0.3.0 reads only the first 127 of a longer list.
   const trace: Property[] = []
   if (orderKey === '' && queueId >= 0)
     trace.push({ name: queueHeader, value: String(queueId % queueCount) })

@@ -8,8 +8,8 @@ export class TestNode {
   readonly registry: Registry = new Registry()
   readonly presence: Presence
 
-  constructor(id?: string, patience: Partial<ProtectionSettings> = {}) {
-    this.presence = new Presence(this.registry, () => ({ ...defaultProtection, ...patience }), id)
+  constructor(id?: string, protection: Partial<ProtectionSettings> = {}) {
+    this.presence = new Presence(this.registry, () => ({ ...defaultProtection, ...protection }), id)
   }
 
   /** The sorted list, with a question mark after each protected endpoint. */

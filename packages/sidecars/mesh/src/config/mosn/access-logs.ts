@@ -65,7 +65,7 @@ export function translateAccessLogs(
   return translated.length === 0 ? undefined : translated
 }
 
-/** Release 0.2.0 runs a file with any access logs, so a log must never stop the sidecar. */
+/** A log that cannot be translated never stops the sidecar. */
 function translateLog(
   log: Field,
   listener: string,

@@ -189,7 +189,7 @@ function translateFilters(filters: Field, scope: Scope & Omit<RouterScope, 'prot
   const { mosn, routers } = scope
   const protocols: Protocol[] = []
   const routes: RouteConfig[] = []
-  // The deprecated way to write a router configuration.
+  // MOSN's former way to write a router configuration.
   const isRouter = (filter: Field): boolean => filter.get('type').text('') === 'connection_manager'
   for (const config of filters
     .list()

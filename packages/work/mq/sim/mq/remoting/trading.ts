@@ -75,7 +75,7 @@ export class Trading {
   async #setQueueCount(count: number): Promise<void> {
     const { name } = this.topic
     await this.#machine.retryUntilDone((broker) =>
-      setQueueCount(broker, undefined, name, count).catch(refuseExpected),
+      setQueueCount(broker, name, count).catch(refuseExpected),
     )
     this.#world.trace.add('', `${name} has ${count} queues`)
   }

@@ -100,10 +100,10 @@ test('a group that leases has true figures, and a reset keeps its retries', asyn
   assert.deepEqual(await f.diffs(), [3, 2])
   await f.reset({ timestamp: -1 })
   assert.deepEqual(await f.diffs(), [0, 1])
-  assert.match(f.lastChange().sentence, /repeats 0 messages and skips 4$/)
+  assert.match(f.lastChange().message, /repeats 0 messages and skips 4$/)
   await f.reset({ timestamp: 1e12 + 2 })
   assert.deepEqual(await f.diffs(), [3, 2])
-  assert.match(f.lastChange().sentence, /repeats 4 messages and skips 0$/)
+  assert.match(f.lastChange().message, /repeats 4 messages and skips 0$/)
 })
 
 test('a reset of one queue moves its consumer, leaves the other, and survives a restart', async (t) => {
@@ -114,7 +114,7 @@ test('a reset of one queue moves its consumer, leaves the other, and survives a 
   const consumer = await f.consume({ kind: 'lite' })
   assert.equal((await consumer.take(0)).ids, '')
   await f.reset({ queueId: 0, offset: 2 })
-  assert.match(f.lastChange().sentence, /queue 0 .* repeats 2 messages/)
+  assert.match(f.lastChange().message, /queue 0 .* repeats 2 messages/)
   await consumer.commit(0, 6)
   assert.partialDeepStrictEqual(await consumer.pull(0, 6), { code: 21, next: 2 })
   assert.equal((await consumer.pull(0, 2)).ids, 'ce')

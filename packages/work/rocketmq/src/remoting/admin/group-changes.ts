@@ -1,5 +1,4 @@
 /** Configures and deletes consumer groups. */
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { several } from '@settee/kit/internal'
 import { checkCount, checkPolicy, defaultPolicy, findPause } from '@settee/mq/internal/broker'
 import { groupOptionsOf, groupOptionsPrefix, keepOffsets } from '@settee/mq/internal/broker'
@@ -49,11 +48,9 @@ const configSchema = v.object({
 
 export function updateGroup(context: AdminContext, frame: Frame, client: Client): Promise<Command> {
   const by = requireOperator(client)
-  const { broker, ctx } = context
+  const { broker } = context
   const { state, store } = broker
   const { group, options } = readConfig(frame)
-  const problem = describeEarlierNode(ctx.cluster?.peers, 4)
-  if (problem !== undefined) throw unsupportedOption('the options of groups yet', problem)
   const request = { group, ...options }
   return recordChange(context, { by, method: 'updateSubGroup', request }, () => {
     const previous = groupOptionsOf(state, group)

@@ -11,7 +11,6 @@ import { isRetryTask, listQueuedTasks } from '../groups/tasks.ts'
 import { frameFlags, readInteger, type Command, type Frame } from '../protocol/frame.ts'
 import { groupOfRetryTopic } from '../queues.ts'
 import type { Client } from '../server/client.ts'
-import { checkNodesForPull } from '../server/earlier-nodes.ts'
 import { requireOperator } from '../server/operator-access.ts'
 import { refusal } from '../server/refusals.ts'
 import { readGroup } from './group-changes.ts'
@@ -98,7 +97,7 @@ export async function resetOffsets(
 
 /** The queue -1 stands for all. */
 async function readReset(
-  { broker: { state, store }, ctx }: AdminContext,
+  { broker: { state, store } }: AdminContext,
   { fields }: Frame,
 ): Promise<{ topic: string; group: string; queue: number; offset: number; maySkip: boolean }> {
   const [name, group] = [readName(fields, 'topic'), readGroup(fields.group)]
@@ -109,7 +108,6 @@ async function readReset(
     throw refusal('SUBSCRIPTION_GROUP_NOT_EXIST', `group "${group}" does not exist`)
   const queue = readInteger(fields, 'queueId', -1)
   checkRange('queueId', queue, -1, topic.queues.count - 1)
-  if (queue >= 0) checkNodesForPull(ctx.cluster?.peers, state)
   let offset = queue < 0 ? -1 : readInteger(fields, 'offset', -1)
   if (offset === -1) {
     const at = readInteger(fields, 'timestamp')

@@ -60,7 +60,7 @@ test("a sender cannot change an operator's settings, even of an unused topic", a
   const { sender, operator, broker } = await start(t, separateKeys)
   await create(operator, 8, { topic: 'eight' })
   await create(operator, 8, { topic: 'ordered', order: true })
-  const { setQueues } = queueHandlers(broker(), undefined)
+  const { setQueues } = queueHandlers(broker())
   await setQueues({ topic: 'ledger', count: 1 }, { describe() {} } as never)
   for (const topic of ['eight', 'ordered', 'ledger'])
     assert.equal((await create(sender, 4, { topic })).code, 16, topic)

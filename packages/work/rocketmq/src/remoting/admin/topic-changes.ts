@@ -1,5 +1,4 @@
 /** Creates, changes and deletes topics. */
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { isSetteeError, several } from '@settee/kit/internal'
 import { checkRange, defaultTopicOptions, pinnedCountName } from '@settee/mq/internal/broker'
 import { pinQueueCount, setQueueCount, topicOptionsName } from '@settee/mq/internal/broker'
@@ -96,7 +95,7 @@ async function changeTopic(
   by: string,
   isOperator: boolean,
 ): Promise<void> {
-  const { broker, ctx } = context
+  const { broker } = context
   const { state, store } = broker
   const { topic, count, options } = request
   const exists = isVirtual(topic) || state.topics.has(topic)
@@ -107,7 +106,7 @@ async function changeTopic(
     // The first message may have arrived while the change log was written.
     checkChange(context, request, isOperator)
     const before = state.topics.has(topic) ? describeCurrent(state, topic) : ''
-    await setQueueCount(broker, ctx.cluster?.peers, topic, count)
+    await setQueueCount(broker, topic, count)
     const value = areDefault(options) ? '' : JSON.stringify(options)
     if (isOperator || value !== '')
       store.setAttribute(broker.topicOf(topic).id, topicOptionsName, value)
@@ -118,7 +117,7 @@ async function changeTopic(
 }
 
 function checkChange(
-  { broker: { state }, ctx }: AdminContext,
+  { broker: { state } }: AdminContext,
   { topic: name, count, options }: TopicRequest,
   isOperator: boolean,
 ): void {
@@ -138,9 +137,6 @@ function checkChange(
       `topic "${name}" has ${current}, and only an operator may change that, with \`settee mq set-queues\` ` +
         `or mqadmin and an operator's keys; ${advice}`,
     )
-  const problem = describeEarlierNode(ctx.cluster?.peers, 4)
-  if (problem !== undefined && (count !== queueCountOf(state, name) || !areDefault(options)))
-    throw unsupportedOption('these settings yet', `${problem}, or set ${lenientFlag}`)
 }
 
 /** A consumer may have created the topic just before its producer asks for a number of queues. */

@@ -73,8 +73,7 @@ export function planRewind(subscription: Subscription, queue: number, offset: nu
     one === queue ? offset : subscription.finishedEndOf(one),
   )
   const commit = toCommit({ ...progress, offsets, aheadCount: 0 })
-  const leavesTaskAhead = subscription.hasTaskFrom(Math.min(cursor, offset))
-  return { cursor: Math.min(cursor, offset), commit: { ...commit, leavesTaskAhead } }
+  return { cursor: Math.min(cursor, offset), commit }
 }
 
 function advanceCursor(

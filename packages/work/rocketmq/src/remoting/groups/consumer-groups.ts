@@ -3,6 +3,7 @@
  * retries. A member of a clustering group reads the same subscription as consumers of the other
  * protocols. A broadcast consumer only reads the topic, and leaves nothing in the queue.
  */
+import { parseFilter } from '@settee/mq/internal/broker'
 import { firstOffsetOf, hasKeptOffsets, MessageCache } from '@settee/mq/internal/broker'
 import { siteGroupPrefix, toCommit } from '@settee/mq/internal/broker'
 import type { Broker, Subscription, Topic } from '@settee/mq/internal/broker'
@@ -342,7 +343,7 @@ export class ConsumerGroups implements PullContext {
     const { group } = reader.member
     if (group.startsWith(siteGroupPrefix))
       throw badOption(`the group "${group}" is reserved for a gateway; use another name`, 'group')
-    for (const expression of filter?.selection.filters ?? []) broker.checkNewFilter(expression)
+    for (const expression of filter?.selection.filters ?? []) parseFilter(expression)
     const subscription = broker.appendSubscription(
       reader.topic,
       group,

@@ -11,7 +11,7 @@ const access = { requireGroup() {}, requireSubscription() {} }
 
 it('a backlog that is read ahead omits other tags and retries, and inflates compressed bodies', async () => {
   const f = await startBroker()
-  await setQueueCount(f.broker, [], 'orders', 1)
+  await setQueueCount(f.broker, 'orders', 1)
   const paid = { tag: 'paid', body: Buffer.from('x') }
   await f.send('abc', paid)
   await f.send('D', { tag: 'other' })

@@ -37,7 +37,7 @@ export function openTask(
   const { id, cursor } = subscription
   const progress = progressOf(subscription)
   const work = [{ offset, order: 0, sizeBytes, at }]
-  const commit = { ...toCommit(progress), leavesTaskAhead: offset >= cursor }
+  const commit = toCommit(progress)
   store.append('admitted', { id, cursor, work, commit })
   return subscription.taskAt(offset)
 }

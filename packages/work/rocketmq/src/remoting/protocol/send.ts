@@ -56,7 +56,7 @@ const longNames = Object.fromEntries(
 /** More messages than the Java client can fit into its 4 MiB. */
 const maxBatchCount = 65_536
 /** A list of this many characters fits its limit, whatever a delivery adds. */
-export const maxShortListLength = 4096
+const maxShortListLength = 4096
 const noKeys: readonly string[] = []
 
 /** @throws SETTEE_MQ_BAD_OPTION, _BAD_BODY, _TOO_LARGE. */

@@ -22,7 +22,6 @@ import { encodeStoredMessage, formatOffsetId } from '../protocol/stored-message.
 import { transcode } from '../protocol/transcode.ts'
 import { groupOfRetryTopic, parsePhysicalOffset, queueCountOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
-import { checkNodesForPull } from './earlier-nodes.ts'
 import { describeConflict } from './member-conflicts.ts'
 import { Members } from './members.ts'
 import { refusal } from './refusals.ts'
@@ -100,7 +99,6 @@ export class ConsumerApi implements RequestApi {
 
   /** Handles a copy of a failed message that a consumer sends to `%RETRY%GROUP`. */
   readonly sendToRetry = async (send: Send, client: Client): Promise<Command> => {
-    this.#checkNodes()
     const { broker } = this.#context
     const group = groupOfRetryTopic(send.topic)!
     const { system, properties, body } = send.items[0]!
@@ -136,7 +134,6 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #pull({ fields }: Frame, client: Client): Promise<Command> {
-    this.#checkNodes()
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
     const { topic, queue } = readQueue(this.#context, fields)
     const flags = readInteger(fields, 'sysFlag', 0)
@@ -175,10 +172,6 @@ export class ConsumerApi implements RequestApi {
     // The group may have been paused while the pull waited.
     checkPull(state, member, topic)
     return toPullResponse(result, request, client)
-  }
-
-  #checkNodes(): void {
-    checkNodesForPull(this.#context.ctx.cluster?.peers, this.#context.broker.state)
   }
 
   #filterOf(
@@ -221,7 +214,6 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #writeOffset({ fields, flag }: Frame, client: Client): Promise<Command> {
-    this.#checkNodes()
     const group = readText(fields, 'consumerGroup')
     checkText('group', group)
     const { topic, queue } = readQueue(this.#context, fields)
@@ -273,7 +265,6 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #sendBack({ fields }: Frame, client: Client): Promise<Command> {
-    this.#checkNodes()
     const member = this.#members.of(client, readText(fields, 'group'))
     const place = parsePhysicalOffset(readText(fields, 'offset'), this.#context.broker.state)
     const topic = place && this.#context.broker.state.topicsById.get(place.topicId)

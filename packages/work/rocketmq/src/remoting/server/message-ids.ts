@@ -65,7 +65,7 @@ export class MessageIds {
     if (send.isOneWay || item.system.has('MAX_OFFSET')) return []
     // Reading waits for the disk, which would slow a producer that sends one object all the time.
     if (this.#notes.get(noteOf('reused', topic, message)) !== undefined) return []
-    const ids = [message.id, ...listSuffixedIds(message), suffixedIdOfOldRelease(incoming)]
+    const ids = [message.id, ...listSuffixedIds(message), formerSuffixedIdOf(incoming)]
     const stored = await Promise.all(
       ids.map((id) => readRepeatable(this.#store, topic, id, checkAfterMs > 0)),
     )
@@ -144,7 +144,7 @@ function listSuffixedIds(message: Envelope): string[] {
 }
 
 /** The id under which release 0.3.0 has stored this send, if its id was taken. */
-function suffixedIdOfOldRelease({ message, item }: IncomingMessage): string {
+function formerSuffixedIdOf({ message, item }: IncomingMessage): string {
   const digest = createHash('sha256')
     .update(`${item.flag} ${message.delayMs > 0 ? message.bornAt : 0} ${item.propertyText}`)
     .update(item.body)

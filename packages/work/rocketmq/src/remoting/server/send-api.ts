@@ -8,12 +8,11 @@ import { parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
 import { maxFrameBytes, readText, type Command, type Frame } from '../protocol/frame.ts'
 import { findRequester, isHalfMessage, shardingKeyNames } from '../protocol/properties.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../protocol/recall-handle.ts'
-import { checkSent, decodeSend, maxShortListLength, toEnvelope } from '../protocol/send.ts'
+import { checkSent, decodeSend, toEnvelope } from '../protocol/send.ts'
 import type { Send, SentMessage } from '../protocol/send.ts'
 import { formatOffsetId } from '../protocol/stored-message.ts'
 import { groupOfRetryTopic, noOffset, placeMessage, queueCountOf, queueOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
-import { checkNodesForProperties, checkNodesForSend } from './earlier-nodes.ts'
 import { MessageIds, type IncomingMessage } from './message-ids.ts'
 import { refusal } from './refusals.ts'
 import type { ServerContext } from './server-context.ts'
@@ -80,14 +79,13 @@ export class SendApi implements RequestApi {
   }
 
   #send(request: Frame, client: Client): Command | Promise<Command> {
-    const { broker, ctx, clients } = this.#context
+    const { broker, clients } = this.#context
     const send = decodeSend(request)
     if (groupOfRetryTopic(send.topic) !== undefined) return this.#sendToRetry(send, client)
     if (!broker.state.topics.has(send.topic) && isTrace(send)) return this.#refuseTrace()
     if (systemTopics.has(send.topic))
       throw refusal('NO_PERMISSION', `${send.topic} is a system topic; send to another topic`)
     client.access.require('send', send.topic)
-    checkNodesForSend(ctx.cluster?.peers)
     const queueCount = queueCountOf(broker.state, send.topic)
     if (send.queueId >= queueCount)
       throw refusal(
@@ -141,8 +139,6 @@ export class SendApi implements RequestApi {
       message = { ...message, trace }
     }
     checkSent(send, item, message)
-    if (item.propertyText.length > maxShortListLength)
-      checkNodesForProperties(this.#context.ctx.cluster?.peers, message)
     return { message, send, item, checkAfterMs }
   }
 

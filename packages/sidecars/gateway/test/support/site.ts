@@ -6,8 +6,8 @@ import { createApp, type RunningApp } from '@settee/boot/internal'
 import { systemClock, type Clock } from '@settee/kit/internal'
 import { log } from '@settee/observe/internal/log'
 import { createCertificate, type Certificate } from '@settee/wire/internal/secure'
-import { gatewayModule, gatewayOf, type Gateway } from '../module.ts'
-import { createGatewayApp } from '../run/app.ts'
+import { gatewayModule, gatewayOf, type Gateway } from '../../src/module.ts'
+import { createGatewayApp } from '../../src/run/app.ts'
 
 /** Fields of a gateway's file, as a user writes them. */
 export type FileFields = Readonly<Record<string, unknown>>

@@ -1,5 +1,5 @@
 /** Two sites for tests, each with one gateway: `shop` dials, and `bank` listens. */
-import { until } from '@settee/boot/internal/testing'
+import { until } from '@settee/test-support/until'
 import { TestSite, type FileFields, type TestGateway, type TestGatewayOptions } from './site.ts'
 
 export interface LinkedSiteOptions extends TestGatewayOptions {
