@@ -20,20 +20,6 @@ export function warnDeprecated(name: string, advice: string): void {
   })
 }
 
-/** Returns a proxy of the object, whose first use emits the warning of {@link warnDeprecated}. */
-export function deprecateObject<Target extends object>(
-  name: string,
-  advice: string,
-  target: Target,
-): Target {
-  return new Proxy(target, {
-    get(object, key) {
-      warnDeprecated(name, advice)
-      return Reflect.get(object, key)
-    },
-  })
-}
-
 /**
  * Adds methods and accessors to a class as if it had declared them: they are not enumerable, and
  * cost an instance no memory.

@@ -24,7 +24,7 @@ export {
   type ManualClock,
   type Timer,
 } from './time/clock.ts'
-export { deprecateObject, warnDeprecated } from './deprecation.ts'
+export { warnDeprecated } from './deprecation.ts'
 export { configJsonSchema } from './settings/config-json-schema.ts'
 export {
   configErrors,
@@ -230,4 +230,3 @@ export {
   type MessageDefinition,
 } from './message-catalog.ts'
 export { retry, type RetryOptions } from './time/retry.ts'
-export { describeWords, type Say } from './compat/aliases.ts'

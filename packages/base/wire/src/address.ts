@@ -14,8 +14,6 @@ export interface AddressFinder {
   (): Promise<string>
   /** Opens the connection, possibly with TLS; usually `ctx.admission`. Default: plain TCP. */
   readonly admission?: { connect(options: TcpNetConnectOpts, kind?: string): Socket }
-  /** @deprecated Use `admission`. */
-  readonly gate?: AddressFinder['admission']
   /**
    * Calls `listener` when the address that was last returned is outdated, even if the connection to
    * it still seems open.

@@ -141,15 +141,6 @@ export class Admission {
    * `address` through this admission control.
    */
   to(address: string): AddressFinder {
-    return Object.assign(async () => address, { admission: this, gate: this })
+    return Object.assign(async () => address, { admission: this })
   }
-}
-
-/** Reads the option `admission`, which release 6ed8e4b called `gate`. */
-export function admissionOf<Value>(options: {
-  readonly admission?: Value | undefined
-  /** @deprecated Use `admission`. */
-  readonly gate?: Value | undefined
-}): Value | undefined {
-  return options.admission ?? options.gate
 }

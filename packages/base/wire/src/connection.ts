@@ -15,7 +15,7 @@
  */
 import type { Socket } from 'node:net'
 import { isSetteeError, messageOf, numberOption, Queue, sizeRange } from '@settee/kit/internal'
-import { warnDeprecated, type SetteeError } from '@settee/kit/internal'
+import { type SetteeError } from '@settee/kit/internal'
 import type { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
 import { badOption, wireError } from './errors.ts'
@@ -32,11 +32,6 @@ export interface ConnectionLimits {
    * MiB.
    */
   readonly maxBacklogBytes?: number
-  /**
-   * @deprecated Omit it: an accepted connection stops reading as soon as its peer falls behind.
-   *   `maxBacklogBytes` limits the memory.
-   */
-  readonly pauseAboveBytes?: number
 }
 
 export interface ConnectionOptions extends ConnectionLimits {
@@ -526,15 +521,7 @@ export class Connection {
 }
 
 /** Validates limits early, before any connection is made. Throws SETTEE_WIRE_BAD_OPTION. */
-export function checkLimits(
-  limits: ConnectionLimits,
-): Required<Omit<ConnectionLimits, 'pauseAboveBytes'>> {
-  if (limits.pauseAboveBytes !== undefined) {
-    warnDeprecated(
-      'the option "pauseAboveBytes"',
-      'reading now pauses as soon as the peer falls behind, and "maxBacklogBytes" limits the memory',
-    )
-  }
+export function checkLimits(limits: ConnectionLimits): Required<ConnectionLimits> {
   const sizeOption = (name: keyof ConnectionLimits, fallback: number): number =>
     numberOption(name, limits[name], fallback, sizeRange, badOption)
   return {

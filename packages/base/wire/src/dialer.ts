@@ -26,7 +26,7 @@ import {
 } from './connection.ts'
 import { badOption, wireError } from './errors.ts'
 import type { FrameLength } from './frame-splitter.ts'
-import { Admission, admissionOf } from './admission.ts'
+import { Admission } from './admission.ts'
 import { explainRefusal } from './refused-connection.ts'
 
 export interface DialerOptions extends ConnectionLimits, DialTarget {
@@ -34,8 +34,6 @@ export interface DialerOptions extends ConnectionLimits, DialTarget {
   readonly random: Random
   /** Default: the `admission` of `find`, or else plain TCP. */
   readonly admission?: Admission | undefined
-  /** @deprecated Use `admission`. */
-  readonly gate?: Admission | undefined
   /** See {@link Admission.connect}. */
   readonly kind?: string
   readonly frameLength: FrameLength
@@ -174,7 +172,7 @@ export class Dialer {
       return true
     }
     const { find, kind } = this.#options
-    const admission = admissionOf(this.#options) ?? admissionOf(find ?? {}) ?? plainAdmission
+    const admission = this.#options.admission ?? find?.admission ?? plainAdmission
     const onread = { buffer: readBuffer, callback: onRead }
     const socket: Socket = admission.connect({ host, port, onread }, kind)
     this.#socket = socket

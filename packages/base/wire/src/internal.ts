@@ -1,5 +1,3 @@
-import './compat/members.ts'
-
 export {
   formatAddress,
   parseAddress,
@@ -24,7 +22,6 @@ export type { FastBuffer } from './fast-buffer.ts'
 export { FrameSplitter, type FrameLength, type FrameSink } from './frame-splitter.ts'
 export {
   Admission,
-  admissionOf,
   originOf,
   uncountedRequests,
   type AdmissionRequest,

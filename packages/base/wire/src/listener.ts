@@ -11,7 +11,7 @@ import {
 } from './connection.ts'
 import { badOption, wireError } from './errors.ts'
 import type { FrameLength } from './frame-splitter.ts'
-import { admissionOf, type Admission } from './admission.ts'
+import { type Admission } from './admission.ts'
 import { UnauthenticatedBudget } from './unauthenticated-budget.ts'
 
 export interface ListenerOptions extends ConnectionLimits {
@@ -25,8 +25,6 @@ export interface ListenerOptions extends ConnectionLimits {
   readonly allowRemote?: boolean
   /** The admission control of the process. Default: none. */
   readonly admission?: Admission | undefined
-  /** @deprecated Use `admission`. */
-  readonly gate?: Admission | undefined
   /** The limit of open connections; further ones are closed on arrival. Default 10,000. */
   readonly maxConnections?: number
   /**
@@ -104,7 +102,7 @@ export class Listener {
   async start(): Promise<void> {
     assertMayBind(this.#options.name, this.#host, this.#options.allowRemote ?? false)
     const { name } = this.#options
-    const admission = admissionOf(this.#options)
+    const { admission } = this.#options
     this.#starting = listen(this.#server, name, this.#host, this.#options.port, admission)
     await this.#starting
     const { address, port } = this.#server.address() as AddressInfo

@@ -5,7 +5,7 @@
  * application passes it in.
  */
 import { constants } from 'node:buffer'
-import { messageOf, warnDeprecated } from '@settee/kit/internal'
+import { messageOf } from '@settee/kit/internal'
 import type { ByteWriter } from '@settee/wire/internal'
 import { codecId } from './codec-id.ts'
 import { boltError } from './errors.ts'
@@ -25,17 +25,12 @@ export interface ContentCodec {
   decode(bytes: Buffer, start: number, end: number): unknown
 }
 
-/** A codec of this package. Leaving out `maxBytes`, as earlier releases did, is deprecated. */
-export interface BuiltInCodec extends ContentCodec {
-  encode(writer: ByteWriter, value: unknown, maxBytes?: number): void
-}
-
 /**
  * JSON in UTF-8, for any peer. `undefined` is encoded as empty content. Values that JSON would
  * change silently are refused, except that a Date becomes its ISO text. `__proto__` is an ordinary
  * key.
  */
-export const jsonCodec: BuiltInCodec = createTextCodec(codecId.json, writeJson, JSON.parse)
+export const jsonCodec: ContentCodec = createTextCodec(codecId.json, writeJson, JSON.parse)
 
 /**
  * Like {@link jsonCodec}, but for Settee peers: it preserves Date, Map, Set, bigint, bytes, NaN and
@@ -47,10 +42,10 @@ function createTextCodec(
   id: number,
   write: (value: unknown) => string | undefined,
   read: (text: string) => unknown,
-): BuiltInCodec {
+): ContentCodec {
   return {
     id,
-    encode(writer, value, maxBytes = defaultMaxBytes()) {
+    encode(writer, value, maxBytes) {
       const text = serializeToText(write, value, maxBytes)
       if (text === undefined) return
       // A UTF-16 unit takes at most three bytes, so the exact size is computed only near the limit.
@@ -76,10 +71,10 @@ function createTextCodec(
  * A codec that passes bytes through unchanged, under any codec id. For relays, and for content that
  * was encoded once for many receivers.
  */
-export function createBytesCodec(id: number): BuiltInCodec {
+export function createBytesCodec(id: number): ContentCodec {
   return {
     id,
-    encode(writer, value, maxBytes = defaultMaxBytes()) {
+    encode(writer, value, maxBytes) {
       if (!(value instanceof Uint8Array)) {
         throw boltError(
           'SETTEE_BOLT_UNENCODABLE_VALUE',
@@ -105,10 +100,4 @@ function serializeToText(
     if (!(error instanceof RangeError && error.message === 'Invalid string length')) throw error
     throw messageTooLarge(`more than ${constants.MAX_STRING_LENGTH}`, maxBytes)
   }
-}
-
-/** The default of `maxBytes` in the built-in codecs: earlier releases had no such argument. */
-function defaultMaxBytes(): number {
-  warnDeprecated('encode() of a codec without "maxBytes"', 'pass it as the third argument')
-  return Infinity
 }

@@ -1,5 +1,3 @@
-import './compat/members.ts'
-
 export { codecId } from './codec-id.ts'
 export { createBytesCodec, jsonCodec, valueCodec, type ContentCodec } from './content-codec.ts'
 export { frameCrc } from './crc.ts'

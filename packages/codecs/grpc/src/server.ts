@@ -20,14 +20,7 @@ import {
   systemClock,
   type Clock,
 } from '@settee/kit/internal'
-import {
-  admissionOf,
-  assertMayBind,
-  badOption,
-  listen,
-  type Admission,
-  originOf,
-} from '@settee/wire/internal'
+import { assertMayBind, badOption, listen, type Admission, originOf } from '@settee/wire/internal'
 import { proxyHeaderLength } from '@settee/wire/internal/secure'
 import { CallRunner, type GrpcMethod, type RunningCalls } from './call-runner.ts'
 import { ServerCall, type Budget, type GrpcCall } from './call.ts'
@@ -63,8 +56,6 @@ export interface GrpcServerOptions extends GrpcLimits {
   readonly allowRemote?: boolean
   /** The admission control of the process. Default: none. */
   readonly admission?: Admission | undefined
-  /** @deprecated Use `admission`. */
-  readonly gate?: Admission | undefined
   /**
    * TLS for a server whose `admission` has none. Plaintext stays allowed unless `requestCert` is
    * set. Default: only plaintext.
@@ -160,7 +151,7 @@ export class GrpcServer {
   async start(port: number, host = '127.0.0.1'): Promise<number> {
     const { name, allowRemote = false } = this.#options
     assertMayBind(name, host, allowRemote)
-    await listen(this.#server, name, host, port, admissionOf(this.#options))
+    await listen(this.#server, name, host, port, this.#options.admission)
     return (this.#server.address() as AddressInfo).port
   }
 

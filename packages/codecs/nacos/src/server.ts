@@ -8,13 +8,7 @@ import {
   systemClock,
 } from '@settee/kit/internal'
 import type { Clock, Logger, Secret } from '@settee/kit/internal'
-import {
-  admissionOf,
-  assertMayBind,
-  HttpListener,
-  isLoopback,
-  type Admission,
-} from '@settee/wire/internal'
+import { assertMayBind, HttpListener, isLoopback, type Admission } from '@settee/wire/internal'
 import { parseTrustedNetworks } from '@settee/wire/internal/secure'
 import { badOption, errorCodeOf, errorCodes } from './errors.ts'
 import { createMethods } from './grpc-methods.ts'
@@ -46,8 +40,6 @@ export interface NacosServerOptions {
   readonly allowRemote?: boolean
   /** The admission control of the process. Default: none. */
   readonly admission?: Admission | undefined
-  /** @deprecated Use `admission`. */
-  readonly gate?: Admission | undefined
   /** Default `nacos`. */
   readonly username?: string
   /** Without a password or `trustedNetworks`, every client is accepted. */
@@ -96,7 +88,7 @@ export async function startNacosServer(options: NacosServerOptions): Promise<Nac
     { ...portRange, max: 65_535 - grpcPortOffset },
     badOption,
   )
-  const admission = admissionOf(options)
+  const { admission } = options
   const shared = createSharedState({ ...options, admission }, clock)
   assertMayBind(name, host, allowRemote)
   if (shared.login.isOpen && !isLoopback(host)) {

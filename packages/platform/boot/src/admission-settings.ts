@@ -19,29 +19,6 @@ export const tlsSettings = {
   },
 } as const satisfies ConfigSchema
 
-const deprecatedLimits = {
-  'gate.max-connections': {
-    type: 'integer',
-    default: 2000,
-    summary: 'Deprecated: use --admission.max-connections.',
-  },
-  'gate.max-connects': {
-    type: 'integer',
-    default: 200,
-    summary: 'Deprecated: use --admission.max-connects.',
-  },
-  'gate.max-failures': {
-    type: 'integer',
-    default: 60,
-    summary: 'Deprecated: use --admission.max-failures.',
-  },
-  'gate.handshake-limit': {
-    type: 'durationMs',
-    default: 10_000,
-    summary: 'Deprecated: use --admission.handshake-limit.',
-  },
-} as const satisfies ConfigSchema
-
 export const admissionSettings = {
   host: { type: 'string', default: '127.0.0.1', summary: 'Default address of all ports.' },
   ...tlsSettings,
@@ -57,31 +34,26 @@ export const admissionSettings = {
       'Networks that may connect to a listener without TLS, such as tx=10.1.0.0/16,all=10.2.0.7.',
   },
   'admission.max-connections': {
-    defaultFrom: 'gate.max-connections',
     type: 'integer',
     default: 2000,
     summary: 'Maximum connections from one IP address to one listener; 0 means no limit.',
   },
   'admission.max-connects': {
-    defaultFrom: 'gate.max-connects',
     type: 'integer',
     default: 200,
     summary:
       'Maximum new connections per second from one IP address to one listener; 0 means no limit.',
   },
   'admission.max-failures': {
-    defaultFrom: 'gate.max-failures',
     type: 'integer',
     default: 60,
     summary: 'Maximum wrong tokens or passwords per minute from one IP address; 0 means no limit.',
   },
   'admission.handshake-limit': {
-    defaultFrom: 'gate.handshake-limit',
     type: 'durationMs',
     default: 10_000,
     summary: 'Maximum time for a TLS handshake.',
   },
-  ...deprecatedLimits,
 } as const satisfies ConfigSchema
 
 export type AdmissionConfig = Config<typeof admissionSettings> & { readonly url: string }

@@ -43,24 +43,6 @@ export function deprecatedField<Schema extends v.GenericSchema>(schema: Schema, 
   return v.pipe(schema, v.description(`Deprecated: use ${successor}.`))
 }
 
-const deprecatedMessage = deprecatedField(v.string(), 'message')
-
-/** @deprecated Use {@link Incident}, which has `message` in place of `sentence`. */
-export const Need = v.object({
-  ...v.omit(Incident, ['message']).entries,
-  sentence: deprecatedMessage,
-})
-/** @deprecated Use {@link Incident}. */
-export type Need = ShownBy<typeof Need>
-
-/** @format Converts an entry to the form in which the routes of release 6ed8e4b return it. */
-export function toSentence<Entry extends { readonly message: string }>({
-  message,
-  ...rest
-}: Entry): Omit<Entry, 'message'> & { readonly sentence: string } {
-  return { ...rest, sentence: message }
-}
-
 /** One event in the timeline of an xid, a business key or a name. */
 export const TimelineEntry = v.object({
   at: v.number(),
@@ -80,10 +62,6 @@ export const TimelineEntry = v.object({
   lastAt: v.number(),
   /** Whether the work is blocked at this event until an operator resolves an incident. */
   needsOperator: v.boolean(),
-  /** @deprecated Use `message`. */
-  sentence: deprecatedMessage,
-  /** @deprecated Use `needsOperator`. */
-  needsPerson: deprecatedField(v.boolean(), 'needsOperator'),
 })
 export type TimelineEntry = ShownBy<typeof TimelineEntry>
 
@@ -92,13 +70,6 @@ export type TimelineEvent = Pick<
   TimelineEntry,
   'at' | 'kind' | 'message' | 'subject' | 'why' | 'values' | 'page'
 >
-
-/** @deprecated Use {@link TimelineEntry}. */
-export const StoryEntry = v.omit(TimelineEntry, ['message', 'needsOperator'])
-/** @deprecated Use {@link TimelineEntry}. */
-export type StoryEntry = ShownBy<typeof StoryEntry>
-/** @deprecated Use {@link TimelineEvent}, which has `message` in place of `sentence`. */
-export type StoryLine = Omit<StoryEntry, 'module' | 'count' | 'lastAt' | 'needsPerson'>
 
 /** An entry of the change log: one operator action. */
 export const Change = v.object({
@@ -113,8 +84,6 @@ export const Change = v.object({
   request: v.record(v.string(), v.unknown()),
   /** Describes the change in one English sentence. */
   message: v.string(),
-  /** @deprecated Use `message`. */
-  sentence: deprecatedMessage,
   /**
    * `before` is the old value and `after` the new value, as text. Both are empty if the module does
    * not provide them.
@@ -165,11 +134,6 @@ export const ListenerInfo = v.object({
 })
 export type ListenerInfo = ShownBy<typeof ListenerInfo>
 
-/** @deprecated Use {@link ListenerInfo}. */
-export const Door: typeof ListenerInfo = v.object(ListenerInfo.entries)
-/** @deprecated Use {@link ListenerInfo}. */
-export type Door = ListenerInfo
-
 /** The summary of a process that its API returns, and that the console's first page shows. */
 export const Overview = v.object({
   name: v.string(),
@@ -190,19 +154,10 @@ export const Overview = v.object({
   /** Why modules are not ready; empty if the process is ready. */
   notReadyReasons: v.array(v.object({ module: v.string(), message: v.string() })),
   incidentCount: v.number(),
-  /** @deprecated Use `listeners`. Clients of release 6ed8e4b find the ports by this field. */
-  doors: deprecatedField(v.array(ListenerInfo), 'listeners'),
-  /** @deprecated Use `notReadyReasons`. */
-  troubles: deprecatedField(
-    v.array(v.object({ module: v.string(), sentence: deprecatedMessage })),
-    'notReadyReasons',
-  ),
-  /** @deprecated Use `incidentCount`. */
-  needCount: deprecatedField(v.number(), 'incidentCount'),
   hasLogin: v.optional(v.boolean()),
   /** Set if the control plane runs inside an application. */
   isEmbedded: v.optional(v.boolean()),
-  /** The modules that have an API. Absent in release 6ed8e4b. */
+  /** The modules that have an API. */
   modules: v.optional(v.array(v.string())),
   /** The modules that nothing uses at present. */
   unusedModules: v.optional(v.array(v.string())),
@@ -307,13 +262,6 @@ export const systemApi = defineContract('settee.System', {
     summary: 'List the incidents that need an operator, oldest first.',
     request: emptyRequest,
     response: v.array(Incident),
-  }),
-  needs: method({
-    http: 'GET /needs',
-    summary: 'List the incidents in the format of release 6ed8e4b.',
-    replacedBy: 'incidents',
-    request: emptyRequest,
-    response: v.array(Need),
   }),
   find: method({
     http: 'GET /find',

@@ -50,10 +50,6 @@ export interface RunningApp {
   readonly context: AppContext
   /** The addresses on which the listeners accept connections. */
   readonly listeners: readonly ListenerInfo[]
-  /** @deprecated Use `context`. */
-  readonly house: AppContext
-  /** @deprecated Use `listeners`. */
-  readonly doors: readonly ListenerInfo[]
   /** The folder for persistent state; null if state is kept in memory only. */
   readonly dataDir: string | null
   /**

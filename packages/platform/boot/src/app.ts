@@ -160,13 +160,7 @@ async function start(
   const recorder = new StartupRecorder()
   const { argv = [], env = {}, userDir = null, onFailed = exitAfterFailure } = startOptions
   const { clock = systemClock, random = systemRandom } = startOptions
-  const compat = modules.find((one) => one.compat)?.compat
-  const parsedConfig = readConfig(
-    { ...settingsOf(options, modules), ...compat?.settings },
-    argv,
-    env,
-  )
-  const config = { ...parsedConfig, ...compat?.upgradeConfig(parsedConfig) } as ProcessConfig
+  const config = readConfig(settingsOf(options, modules), argv, env)
   const { admission, url, modules: admissionModules } = await openAdmission(config, clock)
   const { tokens, modules: tokenModules } = await openTokens(config)
   const isClusterNode = (config['journal'] as Secret | undefined)?.isEmpty === false

@@ -7,7 +7,6 @@ import { isDuration, parseDuration, type Config, type SetteeError } from '@sette
 import type { Incident, TimelineEvent } from './api.ts'
 import type { ArchiveStatus } from './archive-api.ts'
 import { formatArchiveStatus } from './cli/archive-status.ts'
-import { describeEarlierNode } from './earlier-nodes.ts'
 import { bootError } from './errors.ts'
 import type { AppContext } from './module.ts'
 import { tablesOf } from './tables.ts'
@@ -93,15 +92,6 @@ export function findArchiveIncidents<Item>(
     },
   ]
   return incidents.flatMap((one) => (one ? { ...one, id: `${name}:${one.kind}`, page } : []))
-}
-
-/**
- * Returns why no erasure can be recorded yet; undefined if it can. A node of release 0.2.0 would
- * stop at the command.
- */
-export function findErasureObstacle({ cluster }: Pick<AppContext, 'cluster'>): string | undefined {
-  const earlierNode = describeEarlierNode(cluster?.peers)
-  return earlierNode && `nothing can be erased while ${earlierNode}`
 }
 
 /** Waits until this node's archive reflects a recorded erasure. @throws SETTEE_JOURNAL_ERASURE_PENDING. */

@@ -9,8 +9,8 @@ import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import type { Chain, ChainExport, Change } from './api.ts'
 import { formatHead, origin, readLink, seal, type Head } from './change-chain.ts'
 
-/** A change as it is stored. The stored name of `message` is `sentence`. */
-export type StoredChange = Omit<Change, 'message'>
+/** A change as it is stored. The stored name of `message` is `sentence`. @format */
+export type StoredChange = Omit<Change, 'message'> & { readonly sentence: string }
 
 /** The content of one line of the chain. */
 export interface ChangeEntry {

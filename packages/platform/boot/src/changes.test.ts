@@ -11,7 +11,7 @@ const start = {
   module: 'tx',
   method: 'repair',
   request: {},
-  sentence: 'Repairs.',
+  message: 'Repairs.',
 }
 
 async function openLog(): Promise<{ readonly log: ChangeLog; readonly journal: MemoryJournal }> {
@@ -24,7 +24,7 @@ async function openLog(): Promise<{ readonly log: ChangeLog; readonly journal: M
 
 const done = (after = '') => ({
   result: 'repaired',
-  end: { sentence: 'repaired', before: '', after, undo: null },
+  end: { message: 'repaired', before: '', after, undo: null },
 })
 
 test('a change that has begun is completed even if the disk fills up meanwhile', async () => {

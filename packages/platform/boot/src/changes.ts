@@ -10,24 +10,10 @@ import type { AppendOptions, Replica } from '@settee/journal/internal'
 import { messageOf, processLogger, type Clock, type Logger } from '@settee/kit/internal'
 import type { Chain, ChainExport, Change } from './api.ts'
 import { formatHead, seal } from './change-chain.ts'
-import type { ChangeEntry, ChangeMachine } from './change-machine.ts'
-
-/** The description of a change, under its current or its deprecated name. */
-type ChangeDescription =
-  | {
-      readonly message: string
-      /** @deprecated Use `message`. */
-      readonly sentence?: string
-    }
-  | {
-      readonly message?: undefined
-      /** @deprecated Use `message`. */
-      readonly sentence: string
-    }
+import type { ChangeEntry, ChangeMachine, StoredChange } from './change-machine.ts'
 
 /** What is recorded when a change begins. */
-export type ChangeStart = Pick<Change, 'by' | 'why' | 'module' | 'method' | 'request'> &
-  ChangeDescription
+export type ChangeStart = Pick<Change, 'by' | 'why' | 'module' | 'method' | 'request' | 'message'>
 
 /** What is recorded when a change ends. */
 export type ChangeEnd = ChangeEffect & {
@@ -35,7 +21,7 @@ export type ChangeEnd = ChangeEffect & {
   readonly refusal: string
 }
 
-type ChangeEffect = Pick<Change, 'before' | 'after' | 'undo'> & ChangeDescription
+type ChangeEffect = Pick<Change, 'before' | 'after' | 'undo' | 'message'>
 
 /** Records the actions of operators. */
 export interface ChangeLog {
@@ -120,7 +106,7 @@ export function createChangeLog(
         return result
       } catch (error) {
         const refusal = messageOf(error)
-        const end = { message: toStored(start).sentence, before: '', after: '', undo: null }
+        const end = { message: start.message, before: '', after: '', undo: null }
         await finish(id, { ...end, outcome: 'refused', refusal })
         throw error
       } finally {
@@ -131,9 +117,10 @@ export function createChangeLog(
       [...machine.changes.values()]
         .slice(-limit)
         .toReversed()
-        .map((change) => {
+        .map((stored) => {
+          const change = fromStored(stored)
           const isLost = change.outcome === 'underWay' && !runningIds.has(change.id)
-          return { ...change, message: change.sentence, outcome: isLost ? 'lost' : change.outcome }
+          return { ...change, outcome: isLost ? 'lost' : change.outcome }
         }),
     get chain() {
       return machine.chain
@@ -146,6 +133,10 @@ export function createChangeLog(
 }
 
 /** The journal stores the description as `sentence`. */
-function toStored<Fields extends ChangeDescription>({ message, ...fields }: Fields) {
-  return { ...fields, sentence: message ?? fields.sentence! }
+function toStored<Fields extends Pick<Change, 'message'>>({ message, ...fields }: Fields) {
+  return { ...fields, sentence: message }
+}
+
+function fromStored({ sentence, ...fields }: StoredChange): Change {
+  return { ...fields, message: sentence }
 }

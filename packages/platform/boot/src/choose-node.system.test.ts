@@ -53,7 +53,7 @@ async function openNode(t: TestContext, role: string) {
   const node = { id: address, role, silent: [] as string[] }
   const server = createServer((_request, response) => {
     if (node.role !== 'hangs')
-      response.end(JSON.stringify({ node, doors: [{ name: 'tx', address }] }))
+      response.end(JSON.stringify({ node, listeners: [{ name: 'tx', address }] }))
   })
   const url = `http://${await open(t, server)}`
   t.after(() => server.closeAllConnections())

@@ -40,10 +40,6 @@ export interface ClusterPeer extends ClusterNode {
   /** The last batch of the journal that the node has applied. */
   readonly batch: number
   readonly listeners: readonly ListenerInfo[]
-  /** @deprecated Use `listeners`. */
-  readonly doors: readonly ListenerInfo[]
-  /** @deprecated Use `isReachable`. */
-  readonly isHeard: boolean
 }
 
 /** A module's view of the cluster. It is usable from the module's `start` on. */
@@ -113,8 +109,6 @@ export interface LeaderPort {
  */
 export interface LeaderProxy extends Pick<Service, 'start' | 'stop'> {
   readonly listeners: readonly Omit<ListenerInfo, 'name'>[]
-  /** @deprecated Use `listeners`. */
-  readonly doors: readonly Omit<ListenerInfo, 'name'>[]
 }
 
 /**
@@ -129,6 +123,4 @@ export interface Membership extends Cluster {
    */
   join(): Promise<void>
   createLeaderProxy(ports: readonly LeaderPort[]): LeaderProxy
-  /** @deprecated Use `createLeaderProxy`. */
-  standIn(ports: readonly LeaderPort[]): LeaderProxy
 }

@@ -20,7 +20,7 @@ test('a query to a slow control plane times out only when the clock of the appli
   const [, response] = (await once(server, 'request')) as [unknown, ServerResponse]
   const silent = assert.rejects(ask(), /timeout after 1000 ms/)
   while (clock.pendingCount < timerCount + 2) await Promise.race([slow, sleep(20)])
-  response.end('{"doors":[{"name":"mq","address":"127.0.0.1:7"}]}')
+  response.end('{"listeners":[{"name":"mq","address":"127.0.0.1:7"}]}')
   assert.equal(await slow, '127.0.0.1:7')
   clock.advance(1000)
   await silent

@@ -159,7 +159,6 @@ function exposeAddresses(selection: NodeSelection): ControlPlaneAddresses {
         onMove,
         findRefusal: () => refusal,
         admission,
-        gate: admission,
       }),
   }
   refusalSetters.set(addresses, (error) => {
@@ -215,8 +214,7 @@ async function fetchReport(
   }
   const body = JSON.parse(text) as Overview & { error?: { message: string } }
   if (body.error !== undefined) throw new Error(body.error.message)
-  // A control plane of release 6ed8e4b sends only the deprecated field.
-  return { ...body, url, listeners: body.listeners ?? body.doors }
+  return { ...body, url }
 }
 
 /**

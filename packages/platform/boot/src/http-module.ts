@@ -3,7 +3,6 @@
  * site.
  */
 import { checkOptionNames, hostSetting } from '@settee/kit/internal'
-import type { Compat } from './http/compat-option.ts'
 import { badOption } from './errors.ts'
 import type { HttpServer, HttpServerOptions } from './http/http-server.ts'
 import { defineModule, type Module } from './module.ts'
@@ -17,8 +16,6 @@ export interface HttpModuleOptions {
    * The folder of a static site to serve. No site is served if it is undefined or does not exist.
    */
   readonly siteDir?: string
-  /** For the control plane: the flags and routes of its earlier releases. Default none. */
-  readonly compat?: Compat
   /**
    * For the control plane: applications may call the methods that have the role `service` with
    * their own token or certificate. Default false.
@@ -34,10 +31,10 @@ export type NonHttpHook = Pick<HttpServerOptions, 'onNonHttp'>
  * Add it last, so that it starts after all other modules.
  */
 export function http(options: HttpModuleOptions): Module {
-  const names = { port: true, siteDir: true, compat: true, acceptsApplications: true } as const
+  const names = { port: true, siteDir: true, acceptsApplications: true } as const
   checkOptionNames('http()', options, names, badOption)
-  const { port, siteDir, compat } = options
-  const definition = defineModule({
+  const { port, siteDir } = options
+  return defineModule({
     name: 'http',
     summary: 'HTTP API, events, health and console.',
     settings: {
@@ -58,14 +55,11 @@ export function http(options: HttpModuleOptions): Module {
         // gets no requests never loads the router.
         routes: async () => {
           const { createApiRoutes } = await import('./http/api-routes.ts')
-          const routes = createApiRoutes(ctx, identity.version)
-          if (compat === undefined) return routes
-          const { addDeprecatedRoutes } = await import('./http/compat-option.ts')
-          return addDeprecatedRoutes(routes, compat.routes)
+          return createApiRoutes(ctx, identity.version)
         },
         notReadyReasons: () => ctx.notReadyReasons().map(({ message }) => message),
         versionOf(address) {
-          const name = compat?.findTopic(address)?.module ?? address.split('/')[1]
+          const name = address.split('/')[1]
           const running = ctx.modules.find(({ module }) => module.name === name && module.api)
           if (running === undefined) return -1
           if (running.leaderProxy) return Infinity
@@ -85,13 +79,11 @@ export function http(options: HttpModuleOptions): Module {
         },
         textAt: (path) =>
           ctx.modules.find(({ instance }) => instance.texts?.[path])?.instance.texts?.[path],
-        compat,
       }
-      const foundSiteDir = compat?.findSiteDir(ctx.settings.values, siteDir)
       let server: HttpServer | undefined
       return {
         async start() {
-          server = await createServer(serverOptions, foundSiteDir ?? siteDir)
+          server = await createServer(serverOptions, siteDir)
           await server.start()
         },
         stop: async () => server?.stop(),
@@ -103,20 +95,17 @@ export function http(options: HttpModuleOptions): Module {
       }
     },
   })
-  return compat === undefined ? definition : { ...definition, compat }
 }
 
 /** Most applications have no HTTP port, and do not load the server. */
 async function createServer(
   options: HttpServerOptions,
-  siteDir: string | undefined | Promise<string | undefined>,
+  siteDir: string | undefined,
 ): Promise<HttpServer> {
   const [{ createHttpServer }, { openStaticSite }] = await Promise.all([
     import('./http/http-server.ts'),
     import('./http/static-site.ts'),
   ])
-  const openSite = (dir: string | undefined) =>
-    dir === undefined ? undefined : openStaticSite(dir)
-  const site = typeof siteDir === 'object' ? siteDir.then(openSite) : openSite(siteDir)
+  const site = siteDir === undefined ? undefined : openStaticSite(siteDir)
   return createHttpServer({ ...options, site })
 }

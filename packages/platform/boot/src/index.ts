@@ -1,11 +1,5 @@
-import './compat/modules.ts'
-
 export {
   systemApi,
-  type Door,
-  type Need,
-  type StoryEntry,
-  type StoryLine,
   type Change,
   type ListenerInfo,
   type Incident,
@@ -21,21 +15,10 @@ export type { App, AppOptions, RunningApp, StartOptions } from './app-types.ts'
 export { answerActuator, type ActuatorAnswer, type ActuatorOptions } from './actuator.ts'
 export { ChangeMachine } from './change-machine.ts'
 export type { ChangeEnd, ChangeLog, ChangeStart } from './changes.ts'
-export type { CallApi, Compat, DeprecatedRoute } from './http/compat-option.ts'
 export {
   createControlPlaneAddresses,
   type ControlPlaneAddresses,
 } from './control-plane-addresses.ts'
-export {
-  applicationHouse,
-  doorsOf,
-  needsOf,
-  openGate,
-  type House,
-  type Part,
-  type RunningPart,
-  type StandIn,
-} from './compat/aliases.ts'
 export { fromContext, isFromContext, type FromContext } from './from-context.ts'
 export { bootError, bootErrors } from './errors.ts'
 export { tlsSettings } from './admission-settings.ts'
@@ -48,8 +31,7 @@ export { readJsonBody } from './http/json-body.ts'
 export { checkRole, type Caller, type Login } from './login.ts'
 export { JsonCommands } from './json-commands.ts'
 export { jsonSchemaOf, readTexts, type JsonSchema } from './json-schema.ts'
-export { lazyHandlers, type PeopleHandlers } from './compat/lazy-handlers.ts'
-export type { AdminHandlers } from './lazy-handlers.ts'
+export { lazyHandlers, type AdminHandlers } from './lazy-handlers.ts'
 export { defineSettings, settingsOf, type SettingsModule } from './settings-module.ts'
 export { findCopyFolder, isOwnFile, type CopyFolder } from './local-cache.ts'
 export { leaderMeter } from './metrics.ts'

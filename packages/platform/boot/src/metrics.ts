@@ -28,12 +28,6 @@ export const metrics = defineMetrics({
     summary: 'Time until the certificate or its authority expires.',
     unit: 'seconds',
   },
-  settee_needs: { type: 'gauge', summary: 'Deprecated: use settee_incidents.' },
-  settee_gate_refused_total: {
-    type: 'counter',
-    summary: 'Deprecated: use settee_admission_refused_total.',
-    labels: ['door', 'reason'],
-  },
 })
 
 /**
@@ -65,10 +59,7 @@ export function leaderMeter({
 export function measureProcess(ctx: AppContext, countIncidents: () => number): void {
   const { meter, notReadyReasons } = ctx
   metrics.register(meter, { settee_ready: () => (notReadyReasons().length === 0 ? 1 : 0) })
-  metrics.register(leaderMeter(ctx), {
-    settee_incidents: countIncidents,
-    settee_needs: countIncidents,
-  })
+  metrics.register(leaderMeter(ctx), { settee_incidents: countIncidents })
 }
 
 export function measureJournal(ctx: AppContext, journals: JournalGroup): void {

@@ -141,7 +141,6 @@ describe('a module', () => {
         method: 'add',
         request: { name: 'a', amount: 5 },
         message: 'Adds to a counter.',
-        sentence: 'Adds to a counter.',
         before: '0',
         after: '50',
         outcome: 'done',

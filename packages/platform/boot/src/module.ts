@@ -38,7 +38,6 @@ import type { ListenerInfo, Incident, Shown, TimelineEvent } from './api.ts'
 import type { ChangeLog } from './changes.ts'
 import type { LoadCli } from './cli/contract.ts'
 import type { Cluster, LeaderPort, LeaderProxy, Membership } from './cluster.ts'
-import type { Compat } from './http/compat-option.ts'
 import type { ControlPlaneAddresses } from './control-plane-addresses.ts'
 import { badOption } from './errors.ts'
 import type { Login } from './login.ts'
@@ -65,8 +64,6 @@ export interface Module {
   /** Settings without the module's name as a prefix. They are in `ctx.settings.values`. */
   readonly topLevelSettings?: ConfigSchema
   readonly convertLegacyLog?: ConvertLegacyLog
-  /** The flags and routes of earlier releases; see `http`. */
-  readonly compat?: Compat
   create(ctx: AppContext, settings: Config<ConfigSchema>): ModuleInstance
 }
 
@@ -175,8 +172,6 @@ export interface MembershipOptions {
   readonly url: Secret
   /** The context of the module that provides the membership. */
   readonly ctx: AppContext
-  /** @deprecated Use `ctx`. */
-  readonly house: AppContext
   readonly settings: Config<ConfigSchema>
   readonly onLead: () => void
   /** Called when the node's state is outdated, so that the process must restart its modules. */
@@ -352,8 +347,6 @@ export interface ApiCall {
 export interface Difference {
   /** One sentence in English. Default: the summary of the method. */
   readonly message?: string
-  /** @deprecated Use `message`. */
-  readonly sentence?: string
   readonly before?: string
   readonly after?: string
   /** The call to the same module that reverts the change. */
@@ -371,7 +364,7 @@ export type ApiHandlers<Offered extends Methods> = {
  * The services that a process provides to its modules and handlers. Use them instead of globals, so
  * that tests can replace them.
  */
-export interface AppContext extends AddedContextMembers {
+export interface AppContext {
   /** The name, version, namespace, zone and labels of the process. */
   readonly identity: Identity
   /** The source of time and timers. */
@@ -455,9 +448,6 @@ export interface AppContext extends AddedContextMembers {
   readonly fail: (error: Error) => void
 }
 
-/** The members that the module adapter declares and adds. */
-export interface AddedContextMembers {}
-
 /**
  * Returns the context for application handlers. Their log lines carry the name `application`, not
  * that of the module that calls them.
@@ -468,9 +458,7 @@ export function applicationContext(ctx: AppContext): AppContext {
 }
 
 /** A shared value, with the instance that has its lifecycle hooks; see {@link AppContext.share}. */
-export type Shared<Value> = SharedValue<Value> | DeprecatedSharedValue<Value>
-
-interface SharedValue<Value> {
+export interface Shared<Value> {
   /**
    * The control plane module that receives the instance's reports. Default: the name of the module
    * that first requests the value.
@@ -480,16 +468,6 @@ interface SharedValue<Value> {
   readonly resource?: Module
   readonly value: Value
   readonly instance: ModuleInstance
-  readonly part?: undefined
-}
-
-interface DeprecatedSharedValue<Value> extends Pick<
-  SharedValue<Value>,
-  'name' | 'resource' | 'value'
-> {
-  readonly instance?: undefined
-  /** @deprecated Use `instance`. */
-  readonly part: ModuleInstance
 }
 
 /** A module together with its instance. */

@@ -3,8 +3,8 @@
  *
  *     one connection per query:   ─► a line of JSON   ◄─ JSON, then the connection closes
  *
- * A node refuses a query by closing the connection without a response, because earlier releases
- * take any JSON for a result.
+ * A node refuses a query by closing the connection without a response, because the caller
+ * takes any JSON for a result.
  */
 import type { Socket } from 'node:net'
 import type { Logger } from '@settee/kit/internal'

@@ -2,7 +2,6 @@
 import { callWithContext, messageOf, stopAll } from '@settee/kit/internal'
 import type { Lifecycle } from './leader-modules.ts'
 import type { Module, ModuleInstance, RunningModule, Shared } from './module.ts'
-import { moduleAdapter } from './module-adapter.ts'
 import { ModuleLifecycle, type LifecycleOptions } from './startup/module-lifecycle.ts'
 import { planStart, startConcurrently, type StartPlan } from './startup/start-order.ts'
 
@@ -135,8 +134,7 @@ export class ProcessModules {
 
   #createShared<Value extends object>(owner: string, key: symbol, create: () => Shared<Value>) {
     const [shared, uses] = this.#trackUses(create)
-    const { value, name = owner, resource } = shared
-    const instance = shared.instance ?? shared.part
+    const { value, name = owner, resource, instance } = shared
     // A shared value has no API or settings; those belong to the module that owns it.
     const module = { summary: '', settings: {}, api: undefined, ...resource, name }
     const lifecycle = this.#add({ ...module, create: () => instance }, instance, {
@@ -154,7 +152,7 @@ export class ProcessModules {
     instance: ModuleInstance,
     role: Pick<ModuleLifecycle, 'uses' | 'isResource'>,
   ): ModuleLifecycle {
-    const running = moduleAdapter.createRunningModule(module, instance)
+    const running: RunningModule = { module, instance }
     const lifecycle = new ModuleLifecycle(running, role, this.#options)
     this.#options.modules.push(running)
     this.#lifecycles.set(running, lifecycle)

@@ -44,14 +44,6 @@ export class RejoiningApp implements RunningApp {
   get listeners(): RunningApp['listeners'] {
     return this.#process.listeners
   }
-  /** @deprecated Use `context`. */
-  get house(): RunningApp['context'] {
-    return this.context
-  }
-  /** @deprecated Use `listeners`. */
-  get doors(): RunningApp['listeners'] {
-    return this.listeners
-  }
   get dataDir(): string | null {
     return this.#process.dataDir
   }

@@ -41,14 +41,13 @@ test('state that needs an operator gives exit code 3, at the start and later', a
   }
 })
 
-test('the ready message has the listeners under their current and their deprecated name', async (t) => {
+test('the ready message has the listeners', async (t) => {
   const script = `
     const { createApp, http } = await import(${JSON.stringify(import.meta.resolve('./index.ts'))})
     await createApp({ name: 'a' }).use(http({ port: 0 })).run()`
   const app = forkNode(t, ['--input-type=module', '--eval', script])
   const ready = await app.nextMessage<Record<string, unknown>>()
   assert.partialDeepStrictEqual(ready, { kind: 'ready', listeners: [{ name: 'http' }] })
-  assert.deepEqual(ready['doors'], ready['listeners'])
 })
 
 test('a Ctrl-C that npm forwards does not cut the graceful stop short', async () => {

@@ -45,14 +45,7 @@ export async function runUntilStopped(
     const running = await app.start({ argv, env: process.env, userDir, signal, onFailedStart })
     onReady(running)
     logReady(running)
-    const { listeners } = running
-    const compat = app.modules.find((one) => one.compat)?.compat
-    process.send?.({
-      kind: 'ready',
-      listeners,
-      doors: listeners,
-      ...compat?.describeReady(listeners),
-    })
+    process.send?.({ kind: 'ready', listeners: running.listeners })
     await stopRequest.received
     running.context.log.component('system').info(`${running.identity.name} is stopping`)
     await running.stop()
@@ -108,9 +101,7 @@ export function findUserDir(): string | null {
 function logReady({ context: ctx, identity, listeners }: RunningApp): void {
   if (process.stderr.isTTY) return
   const addresses = Object.fromEntries(listeners.map(({ name, address }) => [name, address]))
-  ctx.log
-    .component('system')
-    .info(`${identity.name} has started`, { listeners: addresses, doors: addresses })
+  ctx.log.component('system').info(`${identity.name} has started`, { listeners: addresses })
 }
 
 function printReady({ context: ctx, identity, listeners }: RunningApp): void {

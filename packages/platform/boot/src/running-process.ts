@@ -41,7 +41,6 @@ import type {
 } from './module.ts'
 import { rewriteWithFlagNames } from './name-flags.ts'
 import { ProcessModules } from './process-modules.ts'
-import { moduleAdapter } from './module-adapter.ts'
 import { ProcessSettings } from './settings.ts'
 import type { StartupRecorder } from './startup/recorder.ts'
 import { ProcessStartup } from './startup/startup.ts'
@@ -150,16 +149,6 @@ export class RunningProcess implements RunningApp {
     return listenersOf(this)
   }
 
-  /** @deprecated Use `context`. */
-  get house(): AppContext {
-    return this.context
-  }
-
-  /** @deprecated Use `listeners`. */
-  get doors(): readonly ListenerInfo[] {
-    return this.listeners
-  }
-
   get dataDir(): string | null {
     return this.#options.config['data'] || null
   }
@@ -171,7 +160,6 @@ export class RunningProcess implements RunningApp {
     return createMembership({
       url: config['journal'] as Secret,
       ctx,
-      house: ctx,
       settings: this.#settings.of(module),
       onLead: () => void (this.#startup.phase === 'running' && this.#takeOver().catch(onFailed)),
       onLeft,
@@ -311,7 +299,7 @@ export class RunningProcess implements RunningApp {
     const { modules } = this
     const log = findLog(modules, name)
     const metricsAccess = { metricsToken: tokens['metrics-token'] }
-    return moduleAdapter.completeContext({
+    return {
       identity,
       clock,
       random,
@@ -353,7 +341,7 @@ export class RunningProcess implements RunningApp {
       notReadyReasons: () => this.notReadyReasons(),
       share: (key, create) => this.#processModules.share(name, key, create),
       fail: onFailed,
-    })
+    }
   }
 
   #replicate<Command, Result>(

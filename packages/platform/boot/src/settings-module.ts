@@ -6,8 +6,7 @@ import type { Settings } from './settings.ts'
 
 /** The settings of an application, as a module; created by {@link defineSettings}. */
 export interface SettingsModule<Schema extends ConfigSchema> extends Module {
-  /** @deprecated Use {@link settingsOf}. */
-  of(ctx: AppContext): Settings<Schema>
+  readonly settings: Schema
 }
 
 /**
@@ -48,5 +47,5 @@ export function defineSettings<const Schema extends ConfigSchema>(
   ])
   const settings = Object.fromEntries(dynamicEntries) as ConfigSchema
   const module = defineModule({ name, summary: 'Settings.', settings, create: () => ({}) })
-  return { ...module, of: (ctx) => ctx.settings.of(module) as Settings<Schema> }
+  return module as SettingsModule<Schema>
 }

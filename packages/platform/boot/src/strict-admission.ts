@@ -66,7 +66,6 @@ function reportRefusals({ clock, log, meter }: AppContext, admission: StrictAdmi
       counters.set(key, counter)
       const read = (): number => counter.count
       metrics.register(meter, { settee_admission_refused_total: read }, { listener, reason })
-      metrics.register(meter, { settee_gate_refused_total: read }, { door: listener, reason })
     }
     if (clock.monotonic() < counter.quietUntilMs) return
     counter.quietUntilMs = clock.monotonic() + logIntervalMs

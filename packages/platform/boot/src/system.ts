@@ -5,7 +5,6 @@
 import { messageOf } from '@settee/kit/internal'
 import {
   systemApi,
-  toSentence,
   type ListenerInfo,
   type Incident,
   type Overview,
@@ -45,30 +44,28 @@ export function systemModule({ version = '' }: AppOptions): Module {
           (path === '/incidents' && ctx.cluster?.isStoppedByDatabase === true),
         incidents: () => findChainIncidents(ctx, startedAt),
         handlers: {
-          overview: ({ own }) =>
-            addDeprecatedFields({
-              name: ctx.identity.name,
-              namespace: ctx.identity.namespace,
-              version,
-              startedAt,
-              now: ctx.clock.now(),
-              memoryBytes: process.memoryUsage.rss(),
-              dataDir: ctx.dataDir,
-              journal: own ? undefined : ctx.cluster?.database,
-              messageStore: own ? undefined : findMessageStore(ctx),
-              outages: outagesOf(ctx),
-              listeners: listenersOf(ctx),
-              notReadyReasons: ctx.notReadyReasons(),
-              ...(ctx.modules.some(({ instance }) => instance.login) && { hasLogin: true }),
-              modules: ctx.modules.flatMap(({ module }) => (module.api ? module.name : [])),
-              unusedModules: own ? undefined : unusedModulesOf(ctx),
-              ...(flagNamesOf(ctx) && { isEmbedded: true }),
-              defaultOperator: defaultOperatorOf(ctx),
-              incidentCount: own ? 0 : incidents().length,
-              node: nodeOf(ctx),
-            }),
-          incidents: incidents,
-          needs: () => incidents().map(toSentence),
+          overview: ({ own }) => ({
+            name: ctx.identity.name,
+            namespace: ctx.identity.namespace,
+            version,
+            startedAt,
+            now: ctx.clock.now(),
+            memoryBytes: process.memoryUsage.rss(),
+            dataDir: ctx.dataDir,
+            journal: own ? undefined : ctx.cluster?.database,
+            messageStore: own ? undefined : findMessageStore(ctx),
+            outages: outagesOf(ctx),
+            listeners: listenersOf(ctx),
+            notReadyReasons: ctx.notReadyReasons(),
+            ...(ctx.modules.some(({ instance }) => instance.login) && { hasLogin: true }),
+            modules: ctx.modules.flatMap(({ module }) => (module.api ? module.name : [])),
+            unusedModules: own ? undefined : unusedModulesOf(ctx),
+            ...(flagNamesOf(ctx) && { isEmbedded: true }),
+            defaultOperator: defaultOperatorOf(ctx),
+            incidentCount: own ? 0 : incidents().length,
+            node: nodeOf(ctx),
+          }),
+          incidents,
           find: ({ key }) => timelineOf(ctx, key, incidents),
           changes: ({ limit }) => ctx.changes.list(limit),
           chain: () => ctx.changes.chain,
@@ -82,18 +79,6 @@ export function systemModule({ version = '' }: AppOptions): Module {
       }
     },
   })
-}
-
-function addDeprecatedFields(
-  overview: Omit<Overview, 'doors' | 'troubles' | 'needCount'>,
-): Overview {
-  const { listeners, notReadyReasons, incidentCount } = overview
-  return {
-    ...overview,
-    doors: listeners,
-    troubles: notReadyReasons.map(toSentence),
-    needCount: incidentCount,
-  }
 }
 
 /** The members of a module's instance that only Settee's own modules have. */
@@ -266,10 +251,9 @@ async function timelineOf(
   const blockedEntries = new Set(
     incidents().map(({ page }) => entries.findLast((entry) => entry.page === page)),
   )
-  return entries.slice(-maxTimelineLength).map((entry) => {
-    const needsOperator = blockedEntries.has(entry)
-    return { ...entry, needsOperator, sentence: entry.message, needsPerson: needsOperator }
-  })
+  return entries
+    .slice(-maxTimelineLength)
+    .map((entry) => ({ ...entry, needsOperator: blockedEntries.has(entry) }))
 }
 
 /**
@@ -297,7 +281,7 @@ async function readTimeline(
   }
 }
 
-type MergedEntry = Omit<TimelineEntry, 'needsOperator' | 'needsPerson' | 'sentence'>
+type MergedEntry = Omit<TimelineEntry, 'needsOperator'>
 
 /** Merges consecutive equal events, such as retries, so that they do not hide the others. */
 function mergeRepeats(

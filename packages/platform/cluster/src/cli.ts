@@ -49,7 +49,6 @@ export const cli: ModuleCli<typeof clusterApi.methods> = {
   methods: {
     nodes: {
       name: 'list',
-      deprecatedNames: ['nodes'],
       render: ({ journal, epoch, seenBy, nodes, raft }) =>
         paragraphs(
           renderTable(nodes, {

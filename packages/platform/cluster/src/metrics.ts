@@ -45,10 +45,6 @@ export const metrics = defineMetrics({
     type: 'gauge',
     summary: 'Databases in which this node sees more than one primary.',
   },
-  settee_cluster_nodes_heard: {
-    type: 'gauge',
-    summary: 'Deprecated: use settee_cluster_nodes_reachable.',
-  },
 })
 
 function countSpareVoters({ raft }: NodeView): number {
@@ -70,7 +66,6 @@ export function measureNode({ meter }: AppContext, node: NodeView): void {
     settee_cluster_database_conflicts: () => sum(({ selector }) => (selector.conflict ? 1 : 0)),
     settee_cluster_leads: () => +node.isCurrent,
     settee_cluster_epoch: () => node.leader?.epoch ?? 0,
-    settee_cluster_nodes_heard: () => 1 + count(true),
     settee_cluster_nodes_reachable: () => 1 + count(true),
     settee_cluster_raft_spare_voters: () => countSpareVoters(node),
     settee_cluster_fit: () => +!node.fitness.problem,

@@ -16,7 +16,7 @@ const publishCommand = { render: renderPublished }
 export const cli: ModuleCli<typeof configApi.methods> = {
   summary: 'Settings of applications, rollouts and documents.',
   methods: {
-    applications: { name: 'list', deprecatedNames: ['applications'], render: renderApplications },
+    applications: { name: 'list', render: renderApplications },
     show: { render: renderApplication },
     set: publishCommand,
     unset: publishCommand,
@@ -47,7 +47,6 @@ export const cli: ModuleCli<typeof configApi.methods> = {
     },
     difference: {
       name: 'diff',
-      deprecatedNames: ['difference'],
       render: (changes) => renderKeyChanges(changes).join('\n') || 'No differences.',
     },
     documents: {

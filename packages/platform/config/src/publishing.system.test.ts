@@ -157,8 +157,6 @@ test('the control plane applies its own published settings, also after a restart
   await cluster.call('set', { of: 'settee', values: { 'shop.sale': true } })
   assert.equal(settingsOf(cluster.plane.context, shop).sale, true)
   await cluster.startPlane(['--data', cluster.dir])
-  // The deprecated form still works.
-  assert.equal(shop.of(cluster.plane.context).sale, true)
 })
 
 test('other documents can hold any text, and a removed one can be restored', async (t) => {

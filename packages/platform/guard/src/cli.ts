@@ -52,7 +52,7 @@ const show = defineCommand({
 export const cli: ModuleCli<Methods> = {
   summary: 'Rate limits and circuit breakers.',
   methods: {
-    resources: { name: 'list', deprecatedNames: ['resources'], render: renderResources },
+    resources: { name: 'list', render: renderResources },
     seconds: {
       render: ({ seconds }) =>
         renderTable(seconds, {

@@ -58,7 +58,6 @@ export const cli: ModuleCli<typeof loginApi.methods> = {
   methods: {
     users: {
       name: 'list',
-      deprecatedNames: ['users'],
       render: (users) =>
         renderTable(users, {
           columns: {

@@ -31,7 +31,6 @@ export const cli: ModuleCli<typeof observeApi.methods> = {
   methods: {
     traces: {
       name: 'list',
-      deprecatedNames: ['traces'],
       render: (traces) =>
         renderTable(traces, {
           columns: {
@@ -52,7 +51,7 @@ export const cli: ModuleCli<typeof observeApi.methods> = {
             error && `${businessKey ?? traceId}: ${error}`,
         }),
     },
-    trace: { name: 'show', deprecatedNames: ['trace'], render: renderTrace },
+    trace: { name: 'show', render: renderTrace },
     map: {
       render: ({ services, calls }) =>
         paragraphs(

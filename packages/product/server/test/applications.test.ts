@@ -81,7 +81,7 @@ test('the API shows what each kind of application runs, and says what it cannot 
 
   // A new leader is in this state until it has read the queue's log.
   const queue = plane.context.modules.find(({ module }) => module.name === 'mq')!
-  queue.leaderProxy = { start: async () => {}, stop: async () => {}, listeners: [], doors: [] }
+  queue.leaderProxy = { start: async () => {}, stop: async () => {}, listeners: [] }
   const incomplete = await show(plane, 'stock').finally(() => (queue.leaderProxy = undefined))
   assert.deepEqual([incomplete.consumers, incomplete.unreadable[0]?.module], [null, 'mq'])
 })

@@ -177,7 +177,7 @@ test('a follower serves clients of Nacos, XXL-Job and OTLP, and only one node ex
     await call(second, 'GET /guard/resources')
   }
   const ofState =
-    /^settee_(job_jobs|config_documents|saga_troubled|tx_active|needs|journal_bytes)\b/gm
+    /^settee_(job_jobs|config_documents|saga_blocked|tx_active|incidents|journal_bytes)\b/gm
   const countGauges = async () =>
     (await ask(listenerAddressOf(second), '/metrics')).text.match(ofState)?.length
   await useAll('1'.repeat(32))

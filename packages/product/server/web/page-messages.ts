@@ -47,7 +47,7 @@ export const pageMessages = extendMessages(
     startup: 'Start-up',
     startupOf: 'Instance whose start-up is shown',
     noStartup:
-      'No running instance has reported its start. An instance of Settee 0.2.0 or later reports it when the start has ended.',
+      'No running instance has reported its start. An instance reports it when the start has ended.',
     startupTotal: 'The start took {duration}.',
     slowestStep: 'The slowest step was “{name}”, with {duration} ({percent} %).',
     slowest: 'slowest',
@@ -105,7 +105,7 @@ export const pageMessages = extendMessages(
     drained: '已摘流',
     startup: '启动耗时',
     startupOf: '要查看启动耗时的实例',
-    noStartup: '没有运行中的实例报告启动过程。Settee 0.2.0 及以上版本的实例会在启动结束后报告。',
+    noStartup: '没有运行中的实例报告启动过程。实例会在启动结束后报告。',
     startupTotal: '启动耗时 {duration}。',
     slowestStep: '最慢的步骤是“{name}”，耗时 {duration}（{percent}%）。',
     slowest: '最慢',

@@ -99,8 +99,7 @@ export class InternalRecentIds implements RecentIds {
   }
 
   /**
-   * Returns the blocks of displaced names, and then the rows, oldest first, in two buffers. Release
-   * 0.2.0 reads only as many of the last bytes as it has rows.
+   * Returns the blocks of displaced names, and then the rows, oldest first, in two buffers.
    */
   save(): readonly Uint8Array[] {
     const usedRows = new Uint8Array(

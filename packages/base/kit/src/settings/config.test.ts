@@ -211,33 +211,13 @@ test('the description lists every flag with type, summary and default, in 80 col
   )
 })
 
-describe('a renamed option', () => {
-  const renamed = {
+test('an option can inherit its default from another', () => {
+  const inheriting = {
     host: { type: 'string', default: 'a', summary: 'Address.' },
     'tx.host': { type: 'string', default: 'a', defaultFrom: 'host', summary: 'Address.' },
-    limit: { type: 'integer', default: 1, defaultFrom: 'maximum', summary: 'Limit.' },
-    maximum: { type: 'integer', default: 1, summary: 'Deprecated: use --limit.' },
   } as const satisfies ConfigSchema
-  const read = (text: string, env: Record<string, string>, ...argv: string[]) =>
-    parseConfig(renamed, { argv, env, file: { path: 'settee.json', text } }).config
-
-  test('takes its value from the source with the highest precedence, under either name', () => {
-    assert.equal(read('{"maximum":2}', {}).limit, 2)
-    assert.equal(read('{"limit":2}', { SETTEE_MAXIMUM: '3' }).limit, 3)
-    assert.equal(read('{"limit":2}', { SETTEE_LIMIT: '3' }, '--maximum=0').limit, 0)
-    assert.equal(read('{"maximum":2}', { SETTEE_LIMIT: '3' }).limit, 3)
-    assert.equal(read('{}', {}, '--limit=4', '--maximum=5').limit, 4)
-  })
-
-  test('is suggested by its new name', () => {
-    assert.throws(() => read('{}', {}, '--maximun=2'), /did you mean --limit\?/)
-    assert.throws(() => read('{"maximun":2}', {}), /did you mean limit\?/)
-    assert.throws(() => read('{}', { SETTEE_MAXIMUN: '2' }), /did you mean SETTEE_LIMIT\?/)
-  })
-
-  test('differs from an option that only inherits its default', () => {
-    assert.equal(read('{"tx.host":"b"}', {}, '--host=c')['tx.host'], 'b')
-    assert.match(describeConfig(renamed), /--tx\.host .* Default: the value of --host\./)
-    assert.match(describeConfig(renamed), /--limit .* Default: 1\./)
-  })
+  const read = (text: string) =>
+    parseConfig(inheriting, { argv: ['--host=c'], file: { path: 'settee.json', text } }).config
+  assert.deepEqual([read('{}')['tx.host'], read('{"tx.host":"b"}')['tx.host']], ['c', 'b'])
+  assert.match(describeConfig(inheriting), /--tx\.host .* Default: the value of --host\./)
 })

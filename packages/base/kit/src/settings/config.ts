@@ -28,12 +28,7 @@ interface SettingBase {
   readonly summary: string
   /** Whether it can be changed while the process runs. Default false. */
   readonly isDynamic?: boolean
-  /**
-   * The key of another option, whose value is used when this option is not given. If that option's
-   * summary is `Deprecated: use --THIS-KEY.`, the two keys are the old and the new name of one
-   * setting. The value from the source with the higher precedence then wins, and within one source
-   * the new name wins.
-   */
+  /** The key of another option, whose value is used when this option is not given. */
   readonly defaultFrom?: string
   /** The value is a list with spaces between its items, and each repeated flag adds to it. */
   readonly isRepeatable?: boolean
@@ -125,15 +120,12 @@ export function parseConfig<Schema extends ConfigSchema>(
 ): ParsedConfig<Schema> {
   const values: Record<string, unknown> = {}
   const variables = collectVariables(sources.env ?? {})
-  const precedences = new Map<string, number>()
   const fileValues = sources.file === undefined ? new Map() : readValues(schema, sources.file)
   for (const [key, setting] of Object.entries(schema)) {
     const name = environmentName(key)
     const text = readSettingVariable(name, setting, { [name]: variables.get(name) })
     const rawValue: unknown = fileValues.get(key)
     values[key] = isGiven(setting, text) ? parseSetting(name, setting, text) : rawValue
-    if (isGiven(setting, text)) precedences.set(key, precedenceOf.variable)
-    else if (rawValue !== undefined) precedences.set(key, precedenceOf.file)
   }
   refuseUnknown(variables, schema, sources.otherKeys ?? [])
   const positional: string[] = []
@@ -157,9 +149,7 @@ export function parseConfig<Schema extends ConfigSchema>(
     }
     if (!isGiven(setting, text)) continue
     values[key] = parseSetting(`--${key}`, setting, addFlagText(flagTexts, key, setting, text))
-    precedences.set(key, precedenceOf.flag)
   }
-  applyDeprecatedNames(schema, values, precedences)
   fillDefaults(schema, values)
   return { config: values as Config<Schema>, positional }
 }
@@ -174,29 +164,6 @@ function addFlagText(
   const allText = setting.isRepeatable && texts.has(key) ? `${texts.get(key)} ${text}` : text
   texts.set(key, allText)
   return allText
-}
-
-const precedenceOf = { file: 1, variable: 2, flag: 3 } as const
-
-/**
- * Copies the value of each deprecated key to its new key, unless a source of equal or higher
- * precedence has set the new key.
- */
-function applyDeprecatedNames(
-  schema: ConfigSchema,
-  values: Record<string, unknown>,
-  precedences: ReadonlyMap<string, number>,
-): void {
-  for (const [key, precedence] of precedences) {
-    const current = currentKeyOf(schema, key)
-    if (precedence > (precedences.get(current) ?? 0)) values[current] = values[key]
-  }
-}
-
-/** The new name of a renamed option; any other key is returned unchanged. */
-function currentKeyOf(schema: ConfigSchema, key: string): string {
-  const successor = /^Deprecated: use --(\S+)\.$/.exec(schema[key]?.summary ?? '')?.[1]
-  return successor !== undefined && schema[successor]?.defaultFrom === key ? successor : key
 }
 
 function fillDefaults(schema: ConfigSchema, values: Record<string, unknown>): void {
@@ -348,7 +315,7 @@ function refuseUnknown(
   const hint =
     suggestion === undefined
       ? '--help lists the options'
-      : `did you mean ${environmentName(currentKeyOf(schema, suggestion))}?`
+      : `did you mean ${environmentName(suggestion)}?`
   throw configError(
     'SETTEE_CONFIG_UNKNOWN_KEY',
     `the environment variable ${unknown} belongs to no option; ${hint}`,
@@ -364,7 +331,7 @@ export function describeConfig(schema: ConfigSchema): string {
       // The help does not show a default of `false` or of the empty string.
       const hidesDefault = defaultValue === false || defaultValue === ''
       const { defaultFrom = '' } = setting
-      const isInherited = defaultFrom in schema && currentKeyOf(schema, defaultFrom) !== key
+      const isInherited = defaultFrom in schema
       const defaultText = isInherited ? `the value of --${defaultFrom}` : formatDefault(setting)
       return [`--${key}${value}`, hidesDefault ? summary : `${summary} Default: ${defaultText}.`]
     }),
@@ -503,6 +470,6 @@ function unknownKey(key: string, schema: ConfigSchema, location = `--${key}`): E
   const hint =
     suggestion === undefined
       ? '--help lists the options'
-      : `did you mean ${flagPrefix}${currentKeyOf(schema, suggestion)}?`
+      : `did you mean ${flagPrefix}${suggestion}?`
   return configError('SETTEE_CONFIG_UNKNOWN_KEY', `unknown option ${location}; ${hint}`)
 }

@@ -63,7 +63,7 @@ export class TokenList extends Secret {
   }
 
   /**
-   * Earlier releases send the whole comma-separated text as their token, so that text is accepted
+   * A client that does not split its token sends the whole comma-separated text, so that text is accepted
    * too. It is the last entry.
    */
   override get accepted(): readonly Secret[] {

@@ -69,12 +69,6 @@ export interface StrictAdmissionOptions extends AddressLimits {
   readonly clock: Clock
 }
 
-/** @deprecated Use `StrictAdmissionOptions`. */
-export interface StrictGateOptions extends Omit<StrictAdmissionOptions, 'listenersWithSecret'> {
-  /** @deprecated Use `listenersWithSecret`. */
-  readonly doorsWithSecret: readonly string[]
-}
-
 interface GuardedServer {
   readonly listenerName: string
   readonly host: string
@@ -134,12 +128,9 @@ export class StrictAdmission extends Admission {
   #credentials: Credentials | undefined
 
   /** @throws SETTEE_WIRE_BAD_OPTION. */
-  constructor(options: StrictAdmissionOptions | StrictGateOptions) {
+  constructor(options: StrictAdmissionOptions) {
     super()
-    this.#options =
-      'listenersWithSecret' in options
-        ? options
-        : { ...options, listenersWithSecret: options.doorsWithSecret }
+    this.#options = options
     this.#networks = new Networks(options.plaintext)
     this.#accounts = new Accounts(options, options.clock)
     if (options.credentials !== undefined) this.#applyCredentials(options.credentials)

@@ -13,7 +13,6 @@ import type {
   Timer,
 } from '@settee/kit/internal'
 import {
-  admissionOf,
   authenticate,
   isLoopback,
   Listener,
@@ -58,8 +57,6 @@ export interface ExchangeServerContext {
   readonly log: Logger
   readonly allowRemote: boolean
   readonly admission?: Admission
-  /** @deprecated Use `admission`. */
-  readonly gate?: Admission
   /** If empty, every client is accepted. */
   readonly token: Secret
   readonly access?: Access
@@ -106,7 +103,7 @@ export function createExchangeListener<ExchangeMap extends Exchanges>(
 ): Listener {
   const { protocol, name, host, port, danger } = options
   const { clock, allowRemote, token } = options.ctx
-  const admission = admissionOf(options.ctx)
+  const { admission } = options.ctx
   if (allowRemote && !isLoopback(host) && token.isEmpty) {
     throw protocol.error('BAD_OPTION', `on ${host} other machines could ${danger}; set --token`)
   }
@@ -190,7 +187,7 @@ class ClientConnection {
     const { ctx, clients, welcome } = this.#server
     const authentication = authenticate(ctx, this.peer.connection.socket, request.token)
     if (authentication === undefined) {
-      admissionOf(ctx)?.countFailure(
+      ctx.admission?.countFailure(
         this.#server.name,
         this.peer.connection.remoteAddress.replace(/:\d+$/, ''),
       )

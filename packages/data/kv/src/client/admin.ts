@@ -13,8 +13,8 @@ type Options<Name extends 'listLocks' | 'takeSnapshot'> = Parameters<KvClient[Na
 
 /** The result of the admin call `status`. */
 interface NodeReport extends Pick<KvNodeStatus, 'name' | 'ranges'> {
-  /** The members that the node has known since its start. Release 0.2.0 does not report them. */
-  readonly knownNames?: readonly string[]
+  /** The members that the node has known since its start. */
+  readonly knownNames: readonly string[]
 }
 
 /** A new member first copies the whole range. */
@@ -130,11 +130,7 @@ export async function changeMembers(
       }))
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_RAFT_CHANGE_FAILED') || remove.length === 0) throw error
-      const { ranges, knownNames = [] } = await router.admin<NodeReport>(
-        range,
-        { call: 'status' },
-        {},
-      )
+      const { ranges, knownNames } = await router.admin<NodeReport>(range, { call: 'status' }, {})
       const names = ranges.map(({ group }) => group.members.map(({ name }) => name))
       for (const name of [...knownNames, ...names.flat()]) known.add(name)
       const left = remove.filter((name) => names[range]?.includes(name) !== false)

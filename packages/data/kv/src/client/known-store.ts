@@ -1,5 +1,5 @@
 /** The store that a client belongs to: its id, its history, and the addresses of its nodes. */
-import type { SetteeError } from '@settee/kit/internal'
+import { findReleaseRefusal, type SetteeError } from '@settee/kit/internal'
 import { kvError } from '../errors.ts'
 import type { NodeDescription, StoreIdentity } from '../protocol/node-description.ts'
 import type { KvPosition } from '../types.ts'
@@ -21,7 +21,6 @@ export class KnownStore {
   readonly #seeds: readonly string[]
   /** The addresses of the members, and of the nodes that have been accepted. */
   readonly #confirmed = new Set<string>()
-  readonly #memberIds = new Set<string>()
 
   constructor(seeds: readonly string[]) {
     this.#seeds = seeds
@@ -40,14 +39,13 @@ export class KnownStore {
   accept(address: string, node: NodeDescription): SetteeError | undefined {
     const refusal = this.#check(address, node)
     if (refusal !== undefined) return refusal
-    if (node.identity !== undefined && node.identity.clusterId !== this.identity?.clusterId) {
+    if (node.identity.clusterId !== this.identity?.clusterId) {
       this.identity = node.identity
     }
     // The URL's addresses stay, because the nodes of a restored store may return there.
     if (node.isLeader) this.addresses = [...this.#seeds]
     this.#confirmed.add(address)
     for (const member of node.members) {
-      this.#memberIds.add(member.id)
       this.#confirmed.add(member.address)
       this.learn(member.address)
     }
@@ -79,26 +77,19 @@ export class KnownStore {
 
   #check(address: string, node: NodeDescription): SetteeError | undefined {
     const [own, found] = [this.identity, node.identity]
-    if (own !== undefined && found?.storeId === own.storeId) {
+    // Every node since 0.3.0 states its store.
+    if (found === undefined) return wrongStore(findReleaseRefusal(address, '0.2.0')!)
+    if (own === undefined) return undefined
+    if (found.storeId === own.storeId) {
       if (found.clusterId === own.clusterId || found.history > own.history) return undefined
       return wrongStore(
         `${address} serves history ${found.history} of the store, which has ended; this client ` +
           `knows history ${own.history}. Stop that node`,
       )
     }
-    if (own === undefined || found === undefined) {
-      if (own === undefined && this.#memberIds.size === 0) return undefined
-      if (node.members.length === 0) {
-        return kvError('SETTEE_KV_UNAVAILABLE', `${address} is not a member of a store yet`)
-      }
-      // Release 0.2.0 states no id, and cannot take part in a later history than the first.
-      const isPossible = (own?.history ?? 0) === 0
-      if (isPossible && node.members.some(({ id }) => this.#memberIds.has(id))) return undefined
-    }
     if (this.#seeds.includes(address)) this.strangers.set(address, node)
-    const name = found === undefined ? 'another store' : `the store ${found.storeId}`
     return wrongStore(
-      `${address} belongs to ${name}, and this client to ${own?.storeId ?? 'the one that it has connected to'}; ` +
+      `${address} belongs to the store ${found.storeId}, and this client to ${own.storeId}; ` +
         'to change the store, connect again',
     )
   }

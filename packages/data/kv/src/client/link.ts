@@ -5,7 +5,7 @@ import type { ByteReader, ByteWriter, Connection } from '@settee/wire/internal'
 import { kvError } from '../errors.ts'
 import { encode, uint, type Input } from '../protocol/fields.ts'
 import { replyField, requestField, serviceName, type AdminRequest } from '../protocol/messages.ts'
-import { followId, parseDescription, type NodeDescription } from '../protocol/node-description.ts'
+import { followId, type NodeDescription } from '../protocol/node-description.ts'
 import { errorOf, writeCall, type Call, type Frame } from './call.ts'
 import type { WatchProgress } from './watch-progress.ts'
 import type { ClientPorts } from './ports.ts'
@@ -98,7 +98,7 @@ export class Link {
     if (reply.type !== 'json') {
       return this.close(kvError('SETTEE_KV_UNAVAILABLE', `${this.address} is not ready`))
     }
-    const node = parseDescription(reply.json)
+    const node = JSON.parse(reply.json) as NodeDescription
     const refusal = this.#owner.checkNode(this, node)
     if (refusal !== undefined) return this.close(refusal)
     const isFirst = this.node === undefined

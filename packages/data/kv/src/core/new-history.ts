@@ -14,7 +14,7 @@ export const historyEpochMs: number = Date.UTC(2024, 0, 1)
 /** On average over a history, a range must issue fewer numbers of one kind in a millisecond. */
 export const numbersPerMs = 500
 
-/** Keeps revisions below 10^15, because state clients of release 0.2.0 read ETags of 15 digits. */
+/** Keeps revisions below 10^15, so that an ETag has at most 15 digits. */
 export const maxHistory: number = 10 ** 15 / numbersPerMs - 1
 
 /** The lowest number of a history whose floor is not below what the range has issued. */

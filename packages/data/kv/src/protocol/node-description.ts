@@ -1,8 +1,7 @@
 /**
  * What a node tells a client before the connection's first call, and again when it changes.
  *
- * The client asks with the admin call `status` and the id `followId`. A node of release 0.2.0
- * gives that id no meaning, and answers once with its status, from which the client takes the members.
+ * The client asks with the admin call `status` and the id `followId`.
  */
 import type { GroupStatus } from '@settee/raft/internal'
 
@@ -16,8 +15,7 @@ export interface StoreIdentity {
 
 /** @format */
 export interface NodeDescription {
-  /** Undefined for a node of release 0.2.0. */
-  readonly identity?: StoreIdentity
+  readonly identity: StoreIdentity
   /** The members of all ranges. An id has a random part, so no other store has it. */
   readonly members: readonly { readonly id: string; readonly address: string }[]
   /** Whether this node is a member, so that it learns of further changes. */
@@ -29,16 +27,11 @@ export interface NodeDescription {
 /** The call id of that request and of its replies. No other call reaches it. */
 export const followId: number = Number.MAX_SAFE_INTEGER
 
-export function describeMembers(groups: readonly GroupStatus[]): NodeDescription {
+export function describeMembers(groups: readonly GroupStatus[]): Omit<NodeDescription, 'identity'> {
   const members = groups.flatMap((group) => group.members)
   return {
     members: [...new Map(members.map(({ id, address }) => [id, { id, address }])).values()],
     isMember: groups.some(({ role }) => role !== 'outside' && role !== 'stopped'),
     isLeader: groups[0]?.role === 'leader',
   }
-}
-
-export function parseDescription(json: string): NodeDescription {
-  const reply = JSON.parse(json) as NodeDescription | { ranges: { group: GroupStatus }[] }
-  return 'ranges' in reply ? describeMembers(reply.ranges.map(({ group }) => group)) : reply
 }

@@ -18,8 +18,6 @@ type Progress = (message: string) => void
 
 /** A change of leader ends the copy of a range, and the backup starts again. */
 const maxAttempts = 3
-/** @format The answer of release 0.2.0. */
-const unknownCallOfOldRelease = 'does not know the admin call'
 const progressBytes = 32 * 2 ** 20
 
 /** Each range includes every write that completed before this call, and is from one moment. */
@@ -47,11 +45,11 @@ async function copyStore(router: Router, file: string, onProgress: Progress) {
   async function* copyRange(range: number): AsyncGenerator<Uint8Array> {
     const id = randomUUID()
     for (let number = 0, sizeBytes = 0; ; number++) {
-      const chunk = await router
-        .admin<BackupChunk>(range, { call: 'backup', id, number }, number === 0 ? {} : settings)
-        .catch((cause: unknown) => {
-          throw messageOf(cause).includes(unknownCallOfOldRelease) ? needsUpgrade() : cause
-        })
+      const chunk = await router.admin<BackupChunk>(
+        range,
+        { call: 'backup', id, number },
+        number === 0 ? {} : settings,
+      )
       if (router.store.identity !== identity) {
         throw kvError('SETTEE_KV_REVISION_GONE', 'the store has started a new history')
       }
@@ -70,18 +68,9 @@ async function copyStore(router: Router, file: string, onProgress: Progress) {
   async function* copyRanges(): AsyncGenerator<AsyncIterable<Uint8Array>> {
     for (const range of all) yield copyRange(range)
   }
-  if (identity === undefined) throw needsUpgrade()
-  const { clusterId, storeId, history } = identity
+  const { clusterId, storeId, history } = identity!
   const header = { clusterId, takenAtMs: router.options.clock.now() }
   return { sizeBytes: await writeBackupFile(file, header, copyRanges()), storeId, history, ranges }
-}
-
-function needsUpgrade(): Error {
-  return kvError(
-    'SETTEE_KV_FORMAT',
-    'a node of release 0.2.0 cannot serve a backup. Upgrade the nodes, or stop one and give its ' +
-      'folder with --data',
-  )
 }
 
 /** The folder may lack the latest writes, and may have some that were never confirmed. */

@@ -35,8 +35,8 @@ export function createVersionedLayout(options: VersionedLayoutOptions): CacheLay
 }
 
 /**
- * `{ ...content, checksum }`, for formats without a version field. Releases up to 0.2.0 ignore the
- * checksum and write none, so a file without one is accepted.
+ * `{ ...content, checksum }`, for formats without a version field. Releases up to 0.2.0 wrote no
+ * checksum, so a file without one is accepted.
  * @format
  */
 export const flatLayout: CacheLayout = {

@@ -27,7 +27,6 @@ export function formatArchiveStatus(
   status: ArchiveStatus | undefined,
   formatTime: (at: number) => string = formatInstant,
 ): string[] {
-  // A control plane of an earlier release sends no status.
   if (status === undefined) return []
   const { oldestAt, sizeBytes, maxBytes, isDurable, isShared = false, gaps } = status
   const limit = isShared ? 'in the database' : `of ${formatBytes(maxBytes)}`

@@ -129,8 +129,7 @@ export interface CommandContext<Options extends ConfigSchema = ConfigSchema> {
 /** Calls the control plane at `--url`. A refusal is SETTEE_CLI_REFUSED, with `details.status`. */
 export interface ApiClient {
   /**
-   * Calls an API method of any module, and adds `--by` and `--why` to a change. It also works with
-   * an older control plane that has only the deprecated route or the deprecated fields.
+   * Calls an API method of any module, and adds `--by` and `--why` to a change.
    */
   readonly call: <Method extends AnyMethod>(
     method: Method,

@@ -346,7 +346,7 @@ function createServe(
       const describe = (newDifference: Difference): void => void (difference = newDifference)
       const handlerResult = await handler(request, { by: change.by, why: change.why, describe })
       const { before = '', after = '', undo = null } = difference
-      const message = difference.message ?? difference.sentence ?? change.message
+      const message = difference.message ?? change.message
       return { result: handlerResult, end: { message, before, after, undo } }
     })
   }

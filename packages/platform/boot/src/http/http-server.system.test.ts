@@ -168,7 +168,6 @@ describe('requests', () => {
     assert.deepEqual((await ask(url, '/ready')).json(), {
       status: 'ready',
       notReadyReasons,
-      troubles: notReadyReasons,
     })
     notReadyReasons.push('the registry has lost its mind')
     const answer = await ask(url, '/ready')
@@ -176,7 +175,6 @@ describe('requests', () => {
     assert.deepEqual(answer.json(), {
       status: 'not ready',
       notReadyReasons,
-      troubles: notReadyReasons,
     })
     assert.equal((await ask(url, '/health')).status, 200, 'a restart would not help')
   })

@@ -26,7 +26,6 @@ import {
 import { HttpListener, originOf, type Admission, type Authentication } from '@settee/wire/internal'
 import type { Hono } from 'hono'
 import type { ActuatorAnswer } from '../actuator.ts'
-import type { Compat } from './compat-option.ts'
 import { badOption, bootError } from '../errors.ts'
 import { checkRole, type Caller, type Login } from '../login.ts'
 import type { PlainText } from '../module.ts'
@@ -104,7 +103,6 @@ export interface HttpServerOptions {
   /** Returns the error to send in place of one that occurs outside of `routes`, if any. */
   readonly rewordError?: (error: unknown) => unknown
   readonly site?: StaticSite | Promise<StaticSite | undefined> | undefined
-  readonly compat?: Compat | undefined
   readonly streams?: Omit<EventStreamOptions, 'clock' | 'source'>
   /** The timeout for receiving a complete request, in ms. Default 10,000. */
   readonly requestTimeoutMs?: number
@@ -157,7 +155,7 @@ class NodeHttpServer implements HttpServer {
     const { clock, versionOf } = options
     const { requestTimeoutMs } = numberOptions('', options, numericOptions, badOption)
     this.#options = options
-    const read = async (topic: string) => readTopic(await this.#api, this.#addressOf(topic))
+    const read = async (topic: string) => readTopic(await this.#api, topic)
     this.#streams = createEventStreams({ ...options.streams, clock, source: { versionOf, read } })
     this.#listener = new HttpListener({
       name: 'http',
@@ -183,10 +181,6 @@ class NodeHttpServer implements HttpServer {
 
   get #api(): Promise<Hono> {
     return (this.#routes ??= this.#options.routes())
-  }
-
-  #addressOf(topic: string): string {
-    return this.#options.compat?.findTopic(topic)?.address ?? topic
   }
 
   get url(): string {
@@ -236,8 +230,6 @@ class NodeHttpServer implements HttpServer {
       return sendJson(response, {
         status: reasons.length > 0 ? 'not ready' : 'ready',
         notReadyReasons: reasons,
-        // Deprecated.
-        troubles: reasons,
       })
     }
     if (url.pathname.startsWith('/actuator/')) return this.#actuate(request, response, url)
@@ -381,8 +373,7 @@ class NodeHttpServer implements HttpServer {
       refuseApplication(this.#identify(request, url).authentication)
       checkRole(caller, 'viewer')
     }
-    const deprecatedTopics = this.#options.compat?.readTopics(url.searchParams)
-    const topics = new Set(deprecatedTopics ?? url.searchParams.getAll('follow'))
+    const topics = new Set(url.searchParams.getAll('follow'))
     if (topics.size === 0 || topics.size > maxTopics) {
       throw bootError(
         'SETTEE_HTTP_BAD_REQUEST',
@@ -390,11 +381,7 @@ class NodeHttpServer implements HttpServer {
       )
     }
     for (const topic of topics) {
-      const apiResponse = await requestTopic(
-        await this.#api,
-        deprecatedTopics ? this.#addressOf(topic) : topic,
-        caller,
-      )
+      const apiResponse = await requestTopic(await this.#api, topic, caller)
       // A topic that is unavailable or missing may appear later. Any other error is permanent.
       if (apiResponse.status === 503) continue
       if (apiResponse.ok || (apiResponse.status === 404 && this.#options.versionOf(topic) >= 0))

@@ -5,7 +5,7 @@ import type { AppContext, Instance } from '../module.ts'
 export interface ConnectedProcess {
   readonly instance: Instance
   readonly connectedAt: number
-  /** Undefined before the first report, and for a process of an earlier release. */
+  /** Undefined before the first report. */
   readonly status?: object | undefined
 }
 

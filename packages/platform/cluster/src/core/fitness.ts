@@ -14,7 +14,7 @@ export interface Checks {
     /** In ms since the Unix epoch. */
     readonly expiresAt: number
     readonly issuer: string
-    /** The authorities between the certificate and `issuer`. Earlier releases report none. */
+    /** The authorities between the certificate and `issuer`. */
     readonly intermediates?: readonly string[]
     /** The authorities of `--tls.ca`. */
     readonly trusted: readonly string[]

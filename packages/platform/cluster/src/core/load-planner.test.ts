@@ -14,7 +14,7 @@ class Model {
   demand = 0
   partitionBytes = 1
   limits: Record<string, number> = {}
-  earlierNodes = ''
+  silentNodes = ''
   brokenNodes = ''
   isStuck = false
   moveCount = 0
@@ -30,7 +30,7 @@ class Model {
   }
 
   readonly loadOf = (node: string): NodeLoad | undefined => {
-    if (this.earlierNodes.includes(node)) return undefined
+    if (this.silentNodes.includes(node)) return undefined
     const share = this.#leaders.filter((one) => one === node).length / this.#leaders.length
     const held = this.plan.filter((one, i) => i === 0 || [one.leader, one.standby].includes(node))
     return {
@@ -78,7 +78,7 @@ const scenarios: Record<string, readonly Step[]> = {
     [{ partitionBytes: 100 }, 1, 'aabbcc'], [{ partitionBytes: 50 }, 100, 'aabbcc'], [{ partitionBytes: 10 }, 42, 'aaaaaa'],
   ],
   'the smallest heap decides': [[{ demand: 1 }, 6, 'aabbcc'], [{ demand: 0, limits: { b: 20 } }, 100, 'aabbcc']],
-  'all nodes lead while one reports no load': [[{ earlierNodes: 'c' }, 100, 'aabbcc'], [{ earlierNodes: '' }, 42, 'aaaaaa']],
+  'all nodes lead while one reports no load': [[{ silentNodes: 'c' }, 100, 'aabbcc'], [{ silentNodes: '' }, 42, 'aaaaaa']],
   'a standby that leaves or joins moves no leader': [[{ nodes: 'ac' }, 1, 'aaaaaa'], [{ nodes: 'acd' }, 1, 'aaaaaa']],
   'a drained or unfit main leader passes its partitions to all others': [[{ nodes: 'bc' }, 100, 'abbbcc']],
   'a new main leader begins with all nodes': [

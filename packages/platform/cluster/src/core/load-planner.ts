@@ -15,7 +15,7 @@ export interface NodeLoad {
 export interface LoadInput extends BalanceInput {
   /** Monotonic. */
   readonly nowMs: number
-  /** Undefined for a node of release 0.3.0. */
+  /** Undefined until the node has reported. */
   readonly loadOf: (node: string) => NodeLoad | undefined
 }
 

@@ -21,7 +21,6 @@ export interface NodeReport {
   /** The `host:port` at which applications reach the node's partitions. */
   readonly clientAddress: string
   readonly replicas: readonly ReplicaReport[]
-  /** Missing from a node of release 0.3.0. */
   readonly load?: NodeLoad
   /** Only from the leader of the main journal. */
   readonly plan?: readonly Assignment[] | undefined

@@ -144,7 +144,7 @@ export class FitnessWatch {
       if (problem === undefined) log.info('this node is fit to lead again')
       else log.warn(`this node is not fit to lead: ${problem}`)
     }
-    // A node of an earlier release reports no checks, and may have the same problem.
+    // A node that has not reported its checks may have the same problem.
     const isHandoverDue =
       this.#node.epoch > 0 && problem !== undefined && this.#successors.some(({ checks }) => checks)
     this.#handoverRounds = isHandoverDue ? this.#handoverRounds + 1 : 0
@@ -185,8 +185,7 @@ export class FitnessWatch {
   /** An HMAC, so that users who may see the list of nodes cannot test guessed tokens against it. */
   #fingerprintOf(token: Secret): string {
     if (token.isEmpty) return noToken
-    // Only the first token of a list counts, because a client of an earlier release sends the whole
-    // list as its token.
+    // Only the first token of a list counts, because that is the one that nodes send.
     return createHmac('sha256', this.#node.secret.reveal())
       .update(`token ${new TokenList(token).reveal()}`)
       .digest('hex')

@@ -31,9 +31,6 @@ export function createLeaderProxy(
         throw error
       }
     },
-    get doors() {
-      return this.listeners
-    },
     get listeners() {
       return ports.map((port) => port.describeListener('forwarded to the leader'))
     },

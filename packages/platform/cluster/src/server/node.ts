@@ -328,11 +328,6 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     return createLeaderProxy(this.#options.ctx, this, ports)
   }
 
-  /** @deprecated Use `createLeaderProxy`. */
-  standIn(ports: readonly LeaderPort[]): LeaderProxy {
-    return this.createLeaderProxy(ports)
-  }
-
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)

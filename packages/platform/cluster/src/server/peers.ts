@@ -59,7 +59,7 @@ export class Peer implements ClusterPeer {
   /** Whether `problem` is that an attempt to connect has timed out. */
   hasTimedOut = false
   checks: Checks | undefined
-  causes: NonNullable<Status['causes']> = []
+  causes: Status['causes'] = []
   silentRounds = 0
   socket: Socket | undefined
   isPolling = false
@@ -74,16 +74,6 @@ export class Peer implements ClusterPeer {
   constructor({ id, address }: ClusterNode) {
     this.id = id
     this.address = address
-  }
-
-  /** @deprecated Use `listeners`. */
-  get doors(): ClusterPeer['listeners'] {
-    return this.listeners
-  }
-
-  /** @deprecated Use `isReachable`. */
-  get isHeard(): boolean {
-    return this.isReachable
   }
 
   get isPollingThisNode(): boolean {
@@ -243,7 +233,7 @@ export class Peers {
       hasAnswered: true,
       hasTimedOut: false,
       checks: status.checks,
-      causes: status.causes ?? [],
+      causes: status.causes,
       isSilent: false,
       isForgotten: false,
     })

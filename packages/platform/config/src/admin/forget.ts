@@ -8,7 +8,7 @@ import { commitVersion, type PublishOptions } from '../server/publish.ts'
 import { contentOf, parseValues } from '../server/values.ts'
 import { formatCommand } from './read-model.ts'
 
-/** The stored mark alone does not decide, because a node of an older release never clears it. */
+/** The stored mark alone does not decide, because releases before 0.4.0 did not clear it. */
 export function isForgotten({ tracker }: Components, document: Document): boolean {
   const isUnused = tracker.sessionsOf(document.key).length + countValues(document) === 0
   return document.isForgotten === true && isUnused

@@ -27,7 +27,6 @@ import {
 import { configError, isTokenRefusal, refused } from '../errors.ts'
 import { BoltLink } from '../protocol/link.ts'
 import type { Link } from '../protocol/messages.ts'
-import { secretOfOldRefusal } from '../protocol/old-releases.ts'
 import { statusReportKey } from '../protocol/status.ts'
 import { minKeyLength } from '../server/vault.ts'
 import { hasSameUrl, matchOrigin, originOf } from './cache-origin.ts'
@@ -289,7 +288,7 @@ class ConfigClient implements ModuleInstance<{}> {
       ),
     )
     this.#link = link
-    this.#unreadableSecret = unreadableSecret ?? secretOfOldRefusal(refusal)
+    this.#unreadableSecret = unreadableSecret
     this.#denial = isDenied
       ? new SetteeError('SETTEE_ACCESS_DENIED', false, refusal, { status: 403 })
       : undefined

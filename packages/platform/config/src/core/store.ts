@@ -67,10 +67,7 @@ export interface RolloutUpdate extends Pick<Rollout, 'version' | 'step'> {
   readonly to: Partial<Pick<Rollout, 'state' | 'reason' | 'step' | 'since' | 'members' | 'before'>>
 }
 
-/**
- * Forgetting is a field of this command and deletes nothing, because an older node refuses an
- * unknown kind of command, and must keep giving the same numbers to later versions.
- */
+/** Forgetting is a field of this command and deletes nothing, so that version numbers continue. */
 export interface DeclareCommand extends Pick<Document, 'key' | 'declared' | 'isForgotten'> {
   readonly kind: 'declare'
 }

@@ -18,7 +18,6 @@ import * as v from 'valibot'
 import { isTokenRefusal, refused, tokenRefused } from '../errors.ts'
 import { messages, type MessageHandlers, type Kind, type Link } from './messages.ts'
 import type { Request, Response } from './messages.ts'
-import { isOldTokenRefusal } from './old-releases.ts'
 
 const classNamePrefix = 'settee.config.'
 const requestTemplates = new Map(
@@ -28,7 +27,6 @@ const requestTemplates = new Map(
   ]),
 )
 const answer = createResponseTemplate({ codec, className: `${classNamePrefix}answer` })
-/** Clients up to 0.3.0 ignore the class name of a response. */
 const wrongTokenClass = `${classNamePrefix}wrongToken`
 const wrongToken = createResponseTemplate({ codec, className: wrongTokenClass })
 
@@ -95,8 +93,7 @@ class PendingRequest extends BoltCall {
   onAnswer(frame: BoltFrame): void {
     if (frame.status !== responseStatus.SUCCESS) {
       const message = String(decodeContent(frame, v.string()))
-      const isTokenWrong = frame.className === wrongTokenClass || isOldTokenRefusal(message)
-      throw isTokenWrong ? tokenRefused(message) : refused(message)
+      throw frame.className === wrongTokenClass ? tokenRefused(message) : refused(message)
     }
     this.response.resolve(decodeContent(frame, messages[this.#kind].response))
   }

@@ -1,7 +1,6 @@
 /**
  * What an instance reports about itself, as the entry `system` of a `report` message. It sends
- * `status` on each new connection and after each change, and `startup` once per connection. A
- * control plane of an earlier release ignores the entry.
+ * `status` on each new connection and after each change, and `startup` once per connection.
  */
 import type { ShownBy } from '@settee/boot/internal/api'
 import * as v from 'valibot'

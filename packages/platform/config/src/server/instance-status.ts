@@ -13,7 +13,7 @@ export interface ReportedStatus extends Status {
 export interface ConnectedInstance {
   readonly instance: Instance
   readonly connectedAt: number
-  /** Undefined before the first report, and for an instance of an earlier release. */
+  /** Undefined before the first report. */
   status?: ReportedStatus | undefined
   /** Why the last report was refused. `status` is then the last valid one. */
   statusProblem?: string | undefined

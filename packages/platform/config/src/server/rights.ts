@@ -43,8 +43,7 @@ export function checkRead(
   if (readError !== undefined) return readError
   for (const key of contents ? findSecretKeys(document, contents) : secretKeysOf(document)) {
     const error = access.permission('readSecrets', application, key).check(caller)
-    // The message starts with the bare key, so that clients of earlier releases refuse to start.
-    // After "secret:", the log would mask the caller's name.
+    // The message starts with the bare key. After "secret:", the log would mask the caller's name.
     if (error !== undefined)
       return new SetteeError(
         error.code,

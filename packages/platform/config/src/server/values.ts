@@ -109,7 +109,6 @@ export function decryptTexts(
     const decrypted = vault.decrypt(idOf(document.key) + key, value.$secret)
     if (decrypted !== undefined) return decrypted.text
     const advice = 'start the control plane with the original --config.key, or set the secret again'
-    // Clients up to 0.3.0 read the key from the start of the message.
     throw configError('SETTEE_CONFIG_BAD_KEY', `${key} was encrypted with another key; ${advice}`, {
       details: { secret: key },
     })

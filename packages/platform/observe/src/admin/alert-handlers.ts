@@ -1,12 +1,6 @@
 /** The admin handlers of alerts. Each change also records the request that reverts it. */
 import { bootError, type ApiHandlers, type Difference } from '@settee/boot/internal'
-import {
-  durationUnits,
-  formatScaled,
-  isDuration,
-  parseDuration,
-  type Clock,
-} from '@settee/kit/internal'
+import { isDuration, parseDuration, type Clock } from '@settee/kit/internal'
 import { parseCondition } from '../core/condition.ts'
 import { muteAt } from '../core/mutes.ts'
 import { badAlert } from '../errors.ts'
@@ -14,6 +8,7 @@ import type { Alerter } from '../alerts/alerter.ts'
 import type { alertsApi, CheckedRule, Mute, Rule } from '../alerts/api.ts'
 import { defaultRules } from '../alerts/default-rules.ts'
 import { incidentRule, withCurrentNames, withFormerNames } from '../alerts/former-names.ts'
+import { withCurrentMetric } from '../alerts/renamed-metrics.ts'
 
 /** The maximum number of rules. The same limit applies separately to mutes. */
 const maxRows = 100
@@ -43,7 +38,7 @@ export function createAlertHandlers(
     quiets: () => alerter.mutes,
     webhooks: () => alerter.webhooks,
     async set(written, { describe }) {
-      const rule = toStoredRule({ ...written, name: toStoredName(alerter, written.name) })
+      const rule = checkRule({ ...written, name: toStoredName(alerter, written.name) })
       describe({
         message: `set the rule "${withCurrentNames(rule.name)}"`,
         ...(await putRule(alerter, rule.name, rule)),
@@ -128,26 +123,11 @@ function toStoredName({ rules }: Alerter, text: string): string {
   return isTaken || !text.includes(incidentRule.current) ? text : withFormerNames(text)
 }
 
-/** Checks a rule, and rewrites what a node of an earlier release could not read. */
-function toStoredRule(written: Rule): Rule {
+/** Reverting an old change may pass a metric's former name. */
+function checkRule(written: Rule): Rule {
   parseCondition(written.condition)
-  const isBuiltIn = defaultRules.some(({ name }) => name === written.name)
-  const condition = isBuiltIn ? withFormerNames(written.condition) : written.condition
-  return {
-    ...written,
-    condition: condition.replace(/(?<=\[)\w+(?=\][ )]+[<>=!][^"]+$)/, (range) =>
-      toStoredDuration('the range', range),
-    ),
-    for: toStoredDuration('for', written.for),
-  }
-}
-
-/** A node of an earlier release reads only a whole number with one unit. */
-function toStoredDuration(name: string, text: string): string {
-  const durationMs = parseDuration(name, text)
-  const [, unit] = /^\d+([a-z]*)$/.exec(text) ?? []
-  const isReadable = unit === '' || (unit !== undefined && unit in durationUnits)
-  return isReadable ? text : formatScaled(durationMs, durationUnits)
+  parseDuration('for', written.for)
+  return { ...written, condition: withCurrentMetric(written.condition) }
 }
 
 /** A timestamp must have an offset, because the caller's time zone may differ from the server's. */

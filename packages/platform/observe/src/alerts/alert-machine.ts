@@ -1,9 +1,10 @@
 /** The replicated state of alerts: three tables, and commands that put or delete a row. */
-import { JsonCommands } from '@settee/boot/internal'
 import { refuseUnknownKind } from '@settee/kit/internal'
+import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import type { StoredAlert } from '../core/alerts.ts'
 import type { Mute, Rule } from './api.ts'
 import { defaultRules } from './default-rules.ts'
+import { withCurrentMetric } from './renamed-metrics.ts'
 
 interface Rows {
   /**
@@ -21,7 +22,7 @@ export type AlertCommand = {
   [Table in keyof Rows]: { readonly table: Table; readonly key: string; readonly row?: Rows[Table] }
 }[keyof Rows]
 
-export class AlertMachine extends JsonCommands<AlertCommand> {
+export class AlertMachine {
   readonly tables: { readonly [Table in keyof Rows]: Map<string, Rows[Table]> } = {
     rules: new Map(),
     quiets: new Map(),
@@ -41,6 +42,14 @@ export class AlertMachine extends JsonCommands<AlertCommand> {
     return [...this.tables.quiets.values()]
   }
 
+  encode(command: AlertCommand, writer: ByteWriter): void {
+    writer.utf8(JSON.stringify(toRecord(command)))
+  }
+
+  decode(reader: ByteReader): AlertCommand {
+    return fromRecord(JSON.parse(reader.utf8(reader.remaining)) as AlertRecord)
+  }
+
   apply({ table, key, row }: AlertCommand): void {
     refuseUnknownKind('a record of the alerts', table, this.tables)
     const rows: Map<string, unknown> = this.tables[table]
@@ -50,14 +59,39 @@ export class AlertMachine extends JsonCommands<AlertCommand> {
 
   snapshot(): Uint8Array {
     const commands = Object.entries<Map<string, unknown>>(this.tables).flatMap(([table, rows]) =>
-      Array.from(rows, ([key, row]) => ({ table, key, row })),
+      Array.from(rows, ([key, row]) => toRecord({ table, key, row } as AlertCommand)),
     )
     return Buffer.from(JSON.stringify(commands))
   }
 
   restore(bytes: Uint8Array): void {
     for (const rows of Object.values(this.tables)) rows.clear()
-    for (const command of JSON.parse(Buffer.from(bytes).toString()) as AlertCommand[])
-      this.apply(command)
+    for (const record of JSON.parse(Buffer.from(bytes).toString()) as AlertRecord[])
+      this.apply(fromRecord(record))
   }
+}
+
+/** A command as it is stored: the `message` of an alert is called `sentence`. @format */
+interface AlertRecord {
+  readonly table: string
+  readonly key: string
+  readonly row?: (Readonly<Partial<Rule>> & { readonly sentence?: string }) | null
+}
+
+function toRecord(command: AlertCommand): AlertRecord {
+  if (command.table !== 'alerts' || command.row === undefined) return command
+  const { message, ...fields } = command.row
+  return { ...command, row: { ...fields, sentence: message } }
+}
+
+function fromRecord(record: AlertRecord): AlertCommand {
+  const { table, row } = record
+  if (table === 'rules' && row)
+    return {
+      ...record,
+      row: { ...row, condition: withCurrentMetric(row.condition!) },
+    } as AlertCommand
+  if (table !== 'alerts' || !row) return record as AlertCommand
+  const { sentence, ...fields } = row
+  return { ...record, row: { ...fields, message: sentence } } as AlertCommand
 }

@@ -72,7 +72,6 @@ export class Alerter {
     const findMuteName = muteAt(this.mutes, this.#ctx.clock.now())
     return this.#state.alerts.map(({ toldAt: _notifiedAt, fading: _fading, ...alert }) => ({
       ...alert,
-      message: alert.sentence,
       quietedBy: alert.state === 'resolved' ? '' : findMuteName(alert),
     }))
   }
@@ -156,7 +155,7 @@ export class Alerter {
         ...resolvedFields,
         rule: 'test',
         severity: 'warning',
-        sentence: text,
+        message: text,
         value: null,
         labels: {},
         page: '',

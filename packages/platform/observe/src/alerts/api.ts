@@ -1,7 +1,7 @@
 /**
  * The admin API of alerts, for the console and the command line. The browser imports this file too.
  */
-import { deprecatedField, type ShownBy } from '@settee/boot/internal/api'
+import { type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -56,8 +56,6 @@ export const Alert = v.object({
    */
   value: v.nullable(v.number()),
   message: v.string(),
-  /** @deprecated Use `message`. */
-  sentence: deprecatedField(v.string(), 'message'),
   labels: v.record(v.string(), v.string()),
   /** The console page with the details. May be empty. */
   page: v.string(),

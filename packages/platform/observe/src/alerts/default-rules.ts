@@ -1,10 +1,6 @@
 /**
  * The built-in alert rules. Users can replace or remove each of them. Their stored names never
  * change; see former-names.ts.
- *
- * Two conditions use the former names of `settee_incident` and `settee_module_problem`. The reason
- * is that an edited rule is stored with its condition, and a node of the previous release must be
- * able to evaluate that condition.
  */
 import type { Rule } from './api.ts'
 import { observeCatalog } from '../message-catalog.ts'
@@ -16,12 +12,12 @@ const table: readonly (readonly [
   condition: string,
   summary: string,
 ])[] = [
-  ['needs-you', 'critical', '1m', 'settee_need > 0', observeCatalog.format('rule.incident')],
+  ['needs-you', 'critical', '1m', 'settee_incident > 0', observeCatalog.format('rule.incident')],
   [
     'control-plane',
     'critical',
     '20s',
-    'settee_trouble > 0',
+    'settee_module_problem > 0',
     observeCatalog.format('rule.controlPlane'),
   ],
   [

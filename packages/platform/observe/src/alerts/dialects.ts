@@ -81,14 +81,14 @@ export function describeAlert({
   rule,
   severity,
   ending,
-  sentence,
+  message,
   value,
   labels,
 }: StoredAlert): string {
   const statusLabel = ending === null ? severity.toUpperCase() : resolutionLabels[ending]
   const measurement =
     value === null ? '' : `(${ending === null ? '' : 'was '}${value}) ${formatLabels(labels)}`
-  const line = `[${statusLabel}] ${withCurrentNames(rule)}: ${sentence} ${measurement}`
+  const line = `[${statusLabel}] ${withCurrentNames(rule)}: ${message} ${measurement}`
   return line
     .replaceAll(/[\s\p{Cc}\p{Cf}]+/gu, ' ')
     .trim()
@@ -140,7 +140,7 @@ function encodeAlertmanager({
     alerts: alerts.map((alert) => ({
       status: isFiring(alert) ? 'firing' : 'resolved',
       labels: { namespace, ...allLabelsOf(alert) },
-      annotations: { summary: alert.sentence, description: describeAlert(alert) },
+      annotations: { summary: alert.message, description: describeAlert(alert) },
       startsAt: new Date(alert.since).toISOString(),
       endsAt:
         alert.resolvedAt === null

@@ -187,9 +187,6 @@ test('every change can be reverted, and an invalid request changes nothing', asy
     assert.match((await call(name, request)).error.message, message)
   }
   assert.deepEqual(await readState(), before)
-  // A node of an earlier release must be able to read the stored rule.
-  const stored = await call('set', { ...hot, condition: 'rate(heat[1h30m]) > 5', for: '1.5m' })
-  assert.deepEqual([stored.condition, stored.for], ['rate(heat[90m]) > 5', '90s'])
 })
 
 test('a snapshot contains all rows, including the removal of a built-in rule', () => {
@@ -199,6 +196,27 @@ test('a snapshot contains all rows, including the removal of a built-in rule', (
   other.apply({ table: 'rules', key: 'needs-you', row: null })
   other.restore(one.snapshot())
   assert.deepEqual(other.tables, one.tables)
+})
+
+test('stored names are converted when read, and the message of an alert keeps its stored name', () => {
+  const conditions = {
+    'settee_need{kind="settee_need"} > 0': 'settee_incident{kind="settee_need"} > 0',
+    'settee_trouble > 0': 'settee_module_problem > 0',
+    'settee_needs > 3': 'settee_incidents > 3',
+    'rate(settee_gate_refused_total{reason="door",door!="tx"}[5m]) > 1':
+      'rate(settee_admission_refused_total{reason="door",listener!="tx"}[5m]) > 1',
+    'own_settee_need{name="settee_need"} > 0': 'own_settee_need{name="settee_need"} > 0',
+  }
+  const alert = { table: 'alerts', key: 'a', row: { rule: 'hot', sentence: 'too hot' } }
+  const toRecords = (texts: string[]) => [
+    ...texts.map((condition, key) => ({ table: 'rules', key: `${key}`, row: { condition } })),
+    alert,
+  ]
+  const machine = new AlertMachine()
+  machine.restore(Buffer.from(JSON.stringify(toRecords(Object.keys(conditions)))))
+  assert.equal(machine.tables.alerts.get('a')!.message, 'too hot')
+  const stored = JSON.parse(Buffer.from(machine.snapshot()).toString())
+  assert.deepEqual(stored, toRecords(Object.values(conditions)))
 })
 
 test('a resolution is sent even if the alert fired and resolved again during a silence', async (t) => {
@@ -224,7 +242,7 @@ test('a module whose incidents() throws raises an alert, and other alerts still 
   )
 })
 
-test('rules fire under the new and former metric names, and alerts keep `sentence`', async (t) => {
+test('rules fire for incidents and for the problems of modules', async (t) => {
   const { call, store } = await start(t)
   const incident = {
     id: 'a',
@@ -235,19 +253,15 @@ test('rules fire under the new and former metric names, and alerts keep `sentenc
     page: '',
   }
   Object.assign(store, { incidents: () => [incident], notReadyReason: () => 'the disk is full' })
-  // The built-in rules `needs-you` and `control-plane` use the former names.
   await call('set', { ...hot, name: 'new-incident', condition: 'settee_incident > 0' })
   await call('set', { ...hot, name: 'new-problem', condition: 'settee_module_problem > 0' })
   const all: readonly Alert[] = await call('list')
-  assert.deepEqual(
-    all.map(({ rule, message, sentence }) => `${rule}: ${message} = ${sentence}`).toSorted(),
-    [
-      'control-plane: the disk is full = the disk is full',
-      'needs-you: it is stuck = it is stuck',
-      'new-incident: it is stuck = it is stuck',
-      'new-problem: the disk is full = the disk is full',
-    ],
-  )
+  assert.deepEqual(all.map(({ rule, message }) => `${rule}: ${message}`).toSorted(), [
+    'control-plane: the disk is full',
+    'needs-you: it is stuck',
+    'new-incident: it is stuck',
+    'new-problem: the disk is full',
+  ])
 })
 
 test('the built-in rule has its current name in chats, and its released name keeps working', async (t) => {
@@ -270,7 +284,7 @@ test('the built-in rule has its current name in chats, and its released name kee
       assert.deepEqual(await call('unquiet', { name: `alertname=${name}` }), [])
     }
     const edited = await call('set', { ...hot, name, condition: 'settee_incident > 0' })
-    assert.deepEqual([edited.name, edited.condition], ['needs-you', 'settee_need > 0'])
+    assert.deepEqual([edited.name, edited.condition], ['needs-you', 'settee_incident > 0'])
   }
   const notification = { firingCount: 1, namespace: 'default', consoleUrl: '' }
   const alerts = [{ ...(await readAlert()), toldAt: {} }]

@@ -119,7 +119,7 @@ async function readSnapshot(
   const readings = [
     ...store.meter.read(),
     ...(remoteReadings ?? []),
-    ...toListReadings(
+    toListReading(
       listMetrics.problems,
       problems.map(({ module, message }) => ({
         labels: { module },
@@ -128,7 +128,7 @@ async function readSnapshot(
         page: '/',
       })),
     ),
-    ...toListReadings(
+    toListReading(
       listMetrics.incidents,
       [...incidents.values()].flat().map(({ module, kind, id, message, page }) => ({
         labels: { module, kind, id },
@@ -144,9 +144,6 @@ async function readSnapshot(
   return { readings, isPartial: remoteReadings === undefined || unstarted.length > 0, unstarted }
 }
 
-function toListReadings(
-  names: readonly string[],
-  points: readonly ListEntry[],
-): readonly Reading[] {
-  return names.map((name) => ({ name, type: 'gauge', summary: '', unit: '', points }))
+function toListReading(name: string, points: readonly ListEntry[]): Reading {
+  return { name, type: 'gauge', summary: '', unit: '', points }
 }

@@ -21,7 +21,7 @@ const alert: StoredAlert = {
   severity: 'warning',
   since: 0,
   value: 3,
-  sentence: 'too slow',
+  message: 'too slow',
   labels: { service: 'shop' },
   page: '',
   resolvedAt: null,
@@ -65,7 +65,7 @@ test('a WeCom message has at most 2,048 bytes, names each rule and counts the om
   const many = Array.from({ length: 50 }, () => ({
     ...alert,
     rule: 'many',
-    sentence: `<@all>${'慢'.repeat(500)}`,
+    message: `<@all>${'慢'.repeat(500)}`,
   }))
   const { content } = (await deliver(t, 'wecom', ...many, alert)).body.text
   assert.ok(Buffer.byteLength(content) <= 2048)
@@ -74,7 +74,7 @@ test('a WeCom message has at most 2,048 bytes, names each rule and counts the om
 })
 
 test('an alert cannot mention users or forge a line in Slack', async (t) => {
-  const { body } = await deliver(t, 'slack', { ...alert, sentence: '<!channel> &\n[RESOLVED]' })
+  const { body } = await deliver(t, 'slack', { ...alert, message: '<!channel> &\n[RESOLVED]' })
   assert.match(body.text, /: &lt;!channel&gt; &amp; \[RESOLVED\]/)
 })
 

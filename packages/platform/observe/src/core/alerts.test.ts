@@ -117,7 +117,7 @@ test('alerts per rule are limited, the rest are counted, and existing alerts are
   const first = stepAlerts(empty, [rule], snapshotOf(points), 0)
   const second = stepAlerts(first, [rule], snapshotOf(points.toReversed()), minuteMs)
   assert.equal(spell(second.alerts), 'F'.repeat(51))
-  assert.deepEqual(observeCatalog.identify(second.alerts.at(-1)!.sentence), {
+  assert.deepEqual(observeCatalog.identify(second.alerts.at(-1)!.message), {
     code: 'alerts.moreSeries',
     values: { count: '950' },
   })

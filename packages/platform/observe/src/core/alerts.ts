@@ -22,13 +22,7 @@ export interface AlertState {
 }
 
 /** An alert as the journal stores it. */
-export interface StoredAlert extends Omit<Alert, 'quietedBy' | 'message' | 'sentence'> {
-  /**
-   * The message of the alert.
-   *
-   * @format
-   */
-  readonly sentence: string
+export interface StoredAlert extends Omit<Alert, 'quietedBy'> {
   /**
    * When each webhook was last notified that the alert fires. The entry is removed once the webhook
    * has received the resolution.
@@ -57,12 +51,11 @@ export interface MetricsSnapshot {
 /**
  * Pseudo-metrics that only alert rules can read. They have one series with the value 1 for each
  * open incident or module problem, so a missing series means that the incident or problem is
- * resolved. Each metric has two names: the current name, and the former name that stored rules and
- * two built-in rules use.
+ * resolved.
  */
 export const listMetrics = {
-  incidents: ['settee_incident', 'settee_need'],
-  problems: ['settee_module_problem', 'settee_trouble'],
+  incidents: 'settee_incident',
+  problems: 'settee_module_problem',
 } as const
 
 /** An entry of a list metric. It has its own message, which replaces the summary of the rule. */
@@ -94,7 +87,7 @@ const maxMessageLength = 500
 const noSeries = { series: 'none' }
 const moreSeries = { series: 'more' }
 
-type Finding = Pick<StoredAlert, 'labels' | 'value' | 'sentence' | 'page'>
+type Finding = Pick<StoredAlert, 'labels' | 'value' | 'message' | 'page'>
 
 /** Evaluates all rules once and returns the next state. `now` is in ms since the Unix epoch. */
 export function stepAlerts(
@@ -163,14 +156,14 @@ function stepRule(
   now: number,
 ): readonly StoredAlert[] {
   const { metric } = parseCondition(rule.condition)
-  const isList = Object.values<readonly string[]>(listMetrics).flat().includes(metric)
+  const isList = Object.values<string>(listMetrics).includes(metric)
   const alertsByLabels = new Map(openAlerts.map((alert) => [formatLabels(alert.labels), alert]))
   const findings = findSeries(rule, ruleMeasures, alertsByLabels)
   if (ruleMeasures.size === 0 && rule.missing === 'alert' && !isList) {
     findings.push({
       labels: noSeries,
       value: null,
-      sentence: observeCatalog.format('alerts.noData', { condition: rule.condition }),
+      message: observeCatalog.format('alerts.noData', { condition: rule.condition }),
       page: '',
     })
   }
@@ -227,17 +220,17 @@ function findSeries(
       return message === undefined
         ? {
             value: Number.isInteger(value) ? value : Number(value.toPrecision(4)),
-            sentence: rule.summary || rule.condition,
+            message: rule.summary || rule.condition,
             labels,
             page,
           }
-        : { value: null, sentence: message.slice(0, maxMessageLength), labels, page }
+        : { value: null, message: message.slice(0, maxMessageLength), labels, page }
     })
   const count = matchingSeries.length - findings.length
   if (count > 0)
     findings.push({
       value: null,
-      sentence: observeCatalog.format('alerts.moreSeries', { count }),
+      message: observeCatalog.format('alerts.moreSeries', { count }),
       labels: moreSeries,
       page: '',
     })

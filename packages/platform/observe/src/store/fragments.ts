@@ -15,7 +15,7 @@ export interface TraceQuery {
   readonly minDurationMs: number
   readonly onlyFailed: boolean
   readonly before: number
-  /** The earliest start, in ms since the Unix epoch. Nodes of earlier releases ignore it. */
+  /** The earliest start, in ms since the Unix epoch. */
   readonly notBefore?: number
   readonly limit: number
 }

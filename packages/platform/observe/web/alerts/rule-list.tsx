@@ -36,7 +36,7 @@ export function RuleList({ rows }: { readonly rows: readonly CheckedRule[] }): R
           <span>
             <strong>{withCurrentNames(name)}</strong> {translateSummary(t, summary)}
           </span>
-          <code className="quiet">{withCurrentNames(condition)}</code>
+          <code className="quiet">{condition}</code>
         </span>
       ),
     },
@@ -60,7 +60,7 @@ export function RuleList({ rows }: { readonly rows: readonly CheckedRule[] }): R
             name={name}
             action={t('rules.change')}
             hint={t('rules.hint')}
-            preset={{ ...preset, condition: withCurrentNames(preset.condition) }}
+            preset={preset}
           />{' '}
           <ReasonDialog
             api={alerts}

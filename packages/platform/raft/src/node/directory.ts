@@ -21,7 +21,7 @@ import type { RaftGroup } from './types.ts'
 
 /** @format The sender repeats it until the response shows the result. */
 export interface DirectoryRequest {
-  /** Only asks whether the node knows this kind of request. */
+  /** From a node of 0.4.0, which only asks whether this one knows the request. */
   readonly isProbe?: boolean
   readonly report?: FounderReport
   /** Groups whose first members the sender does not know. */
@@ -201,7 +201,6 @@ export class Directory implements GroupDirectory, Task {
     const { id, settings, peers } = this.#node
     const { clock, electionTimeoutMs, heartbeatMs } = settings
     const deadlineMs = clock.monotonic() + maxChangeTimeouts * electionTimeoutMs
-    if (!this.isStarted && !(await this.#isSupportedByPeers())) return
     this.start()
     while (!this.#isClosed && clock.monotonic() < deadlineMs) {
       if ((await this.#callLeader({ voters }))?.hasVoters === true) return
@@ -210,16 +209,6 @@ export class Directory implements GroupDirectory, Task {
       if (configuration.voters.length > 0 && !hasQuorum(configuration, isConnected)) return
       await sleep(heartbeatMs / 2, clock)
     }
-  }
-
-  /** Earlier releases do not run the directory, so it could have no majority. */
-  async #isSupportedByPeers(): Promise<boolean> {
-    const { peers, settings } = this.#node
-    const probe = encodeRequest('directory', '', { isProbe: true })
-    const responses = [...peers.connected].map((id) =>
-      callPeer(this.#node, id, probe, settings.electionTimeoutMs).catch((error: unknown) => error),
-    )
-    return !(await Promise.all(responses)).some((one) => isSetteeError(one, 'SETTEE_RAFT_FORMAT'))
   }
 
   /** Asks all connected nodes if the leader is unknown, which also starts their directories. */

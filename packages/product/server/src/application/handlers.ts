@@ -143,7 +143,7 @@ function findStartup({ application, processes }: Application, id: string | undef
     .at(-1)
   if (newest !== undefined) return { instance: newest.instance.id, ...newest.status!.startup! }
   throw notFound(
-    `no running instance ${id === undefined ? '' : `"${id}" `}of "${application}" has reported its start; an instance of Settee 0.2.0 or later reports it when the start has ended`,
+    `no running instance ${id === undefined ? '' : `"${id}" `}of "${application}" has reported its start; an instance reports it when the start has ended`,
   )
 }
 

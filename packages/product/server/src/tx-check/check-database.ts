@@ -11,8 +11,6 @@ import { runSuites, type SuiteOptions } from './suites.ts'
 export interface CheckOptions extends Omit<SuiteOptions, 'report'> {
   /** Receives each line of the report: a label such as `FAIL`, and a message. */
   readonly report?: SuiteOptions['report']
-  /** @deprecated Use `report`. */
-  readonly say?: SuiteOptions['report']
 }
 
 /**
@@ -24,7 +22,7 @@ export interface CheckOptions extends Omit<SuiteOptions, 'report'> {
  */
 export async function checkDatabase(address: string, options: CheckOptions): Promise<boolean> {
   const { isPostgres, url, hidePassword } = parseAddress(address)
-  const print = options.report ?? options.say
+  const print = options.report
   const report: SuiteOptions['report'] = (label, message) => print?.(label, hidePassword(message))
   const name = `settee_check_${randomBytes(6).toString('hex')}`
   const openScratch = isPostgres ? openPostgresScratch : openMysqlScratch

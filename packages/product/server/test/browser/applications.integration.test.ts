@@ -54,7 +54,7 @@ test('a panel whose module cannot be read says so, and the other panels still wo
   // A new leader is in this state until it has read the queue's log.
   const queue = fixture.plane.context.modules.find(({ module }) => module.name === 'mq')!
   const other = await browser.openPage()
-  queue.leaderProxy = { start: async () => {}, stop: async () => {}, listeners: [], doors: [] }
+  queue.leaderProxy = { start: async () => {}, stop: async () => {}, listeners: [] }
   try {
     await open('/applications/stock', other)
     await sees(panel('Consumers', other), 'This could not be loaded')
@@ -67,7 +67,7 @@ test('a panel whose module cannot be read says so, and the other panels still wo
 
   // A panel that has loaded keeps its data, below a notice.
   const notice = panel('Consumers', other).getByRole('alert')
-  queue.leaderProxy = { start: async () => {}, stop: async () => {}, listeners: [], doors: [] }
+  queue.leaderProxy = { start: async () => {}, stop: async () => {}, listeners: [] }
   try {
     await sees(notice, 'This may be out of date')
     await sees(panel('Consumers', other), 'orders → reservations')

@@ -133,7 +133,6 @@ describe('the console in Chromium', () => {
       ['/mesh', 'No sidecar is connected'],
       ['/gateways', 'No gateway is connected'],
       ['/runtime', 'No runtime is connected'],
-      ['/needs', 'No incidents'],
       ['/changes', 'No changes yet'],
       ['/find?key=order-1', 'No results for order-1'],
     ] as const) {

@@ -203,8 +203,8 @@ describe('the trace pages in Chromium', () => {
 
   test('the statements of all services link to an example trace, with the changes made just before it', async () => {
     const change = { by: 'Ada', why: 'too loud', module: 'config', method: 'set', request: {} }
-    const end = { sentence: 'set log.level', before: 'info', after: 'warn', undo: null }
-    await controlPlane.context.changes.record({ ...change, sentence: end.sentence }, async () => ({
+    const end = { message: 'set log.level', before: 'info', after: 'warn', undo: null }
+    await controlPlane.context.changes.record({ ...change, message: end.message }, async () => ({
       result: null,
       end,
     }))

@@ -234,11 +234,6 @@ export class SqlEngine implements Engine {
     return view
   }
 
-  /** @deprecated Use {@link readLease}. */
-  look(number: number): Promise<LeaseView> {
-    return this.readLease(number)
-  }
-
   async read(after: number, last: number): Promise<readonly Batch[]> {
     const end = last - after > maxUncheckedBatches ? await this.#findReadEnd(after, last) : last
     const values = [this.#cluster, after, end]

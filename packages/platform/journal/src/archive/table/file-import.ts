@@ -1,6 +1,6 @@
 /**
  * Copies the files of this node's earlier archive into the table, one file at a time. The files
- * stay until they reach their age, because a node of release 0.2.0 reads only them.
+ * stay until they reach their age.
  */
 import type { BlockHead } from '../block-file.ts'
 import { findGaps, type Block, type BlockStore } from '../block-store.ts'

@@ -5,7 +5,7 @@
  *                            ▲                                                    │
  *                            └────────── a follower releases what is written ─────┘
  *
- * A follower writes too if its backlog does not shrink: the leader may be of release 0.2.0, or may
+ * A follower writes too if its backlog does not shrink: the leader may
  * have lost those records. A node that is about to skip records that nobody has written notes a gap.
  */
 import { messageOf, type Clock, type Timer } from '@settee/kit/internal'
