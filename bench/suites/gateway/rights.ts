@@ -4,7 +4,7 @@
  * so that a change of the machine's speed affects both.
  */
 import assert from 'node:assert/strict'
-import { TestAccess } from '@settee/access/internal/testing'
+import { TestAccess } from '@settee/test-support/test-access'
 import { inLanes, versionOf, type BenchOptions, type Figures, type Report } from '@settee/bench'
 import { addRounds, inTurns } from '@settee/bench/rounds'
 import { currentCaller } from '@settee/kit'

@@ -2,7 +2,7 @@
  * Runs the queue in its own process, so that it can be killed. Accepts the flags of the control
  * plane.
  */
-import { TestAccess } from '@settee/access/internal/testing'
+import { TestAccess } from '@settee/test-support/test-access'
 import { createApp, http } from '@settee/boot'
 import { answerLines } from '@settee/interop/lines'
 import { eventually } from '@settee/interop/report'

@@ -9,7 +9,7 @@ import { proxyAgentFor } from './http-agents.ts'
 import { fetchOutside, openProxyTunnel } from './outgoing-http.ts'
 import { findProxy } from './proxy-rules.ts'
 import { createCertificate } from './secure/index.ts'
-import { startProxy } from './testing.ts'
+import { startProxy } from '../test/support/forward-proxy.ts'
 
 test('the scheme chooses the variable, and lower case wins', () => {
   const env = { HTTP_PROXY: 'a:1', https_proxy: 'https://b', HTTPS_PROXY: 'c' }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createApp, http } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { loadRules } from './index.ts'

@@ -1,7 +1,7 @@
 /** Service tokens and access rules at the port of the key-value store. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { TestAccess } from '@settee/access/internal/testing'
+import { TestAccess } from '@settee/test-support/test-access'
 import { replaceTokens, Secret, TokenList } from '@settee/kit/internal'
 import { until } from '@settee/test-support/until'
 import { openRouter } from '../src/client/client.ts'

@@ -5,7 +5,7 @@ import { ConnectionCallers, findCaller } from '@settee/wire/internal'
 import { emptyPolicy, oldProofsCredential } from './core/policy.ts'
 import { Permissions } from './permissions.ts'
 import { PolicyAccess } from './policy-access.ts'
-import { TestAccess } from './testing.ts'
+import { TestAccess } from '../test/support/test-access.ts'
 import {
   createProver,
   describeToken,

@@ -12,7 +12,7 @@ import type { Change, Incident, Overview, TimelineEntry } from './api.ts'
 import { createApp } from './app.ts'
 import type { App, RunningApp } from './app-types.ts'
 import { http } from './http-module.ts'
-import { ask, follow } from './testing.ts'
+import { ask, follow } from '../test/support/http-client.ts'
 import { defineModule } from './module.ts'
 
 const counterApi = defineContract('test.Counter', {

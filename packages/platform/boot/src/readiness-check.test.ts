@@ -7,7 +7,7 @@ import { createApp } from './app.ts'
 import { http } from './http-module.ts'
 import { defineModule } from './module.ts'
 import { readinessCheck, type ReadinessCheckOptions } from './readiness-check.ts'
-import { ask } from './testing.ts'
+import { ask } from '../test/support/http-client.ts'
 
 function createFixture(...checks: ReadinessCheckOptions[]) {
   const state = { events: [] as string[], reason: undefined as string | undefined }

@@ -6,7 +6,7 @@ import { sharePostgres } from '@settee/databases/shared'
 import type { SetteeError } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { cluster } from '../src/module.ts'
-import { TestCluster } from '../src/testing.ts'
+import { TestCluster } from './support/test-cluster.ts'
 
 const database = await sharePostgres()
 after(() => database.stop())

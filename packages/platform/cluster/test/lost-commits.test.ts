@@ -6,7 +6,7 @@ import { sharePostgres } from '@settee/databases/shared'
 import { until } from '@settee/test-support/until'
 import { cluster } from '../src/module.ts'
 import type { Node } from '../src/server/node.ts'
-import { TestCluster } from '../src/testing.ts'
+import { TestCluster } from './support/test-cluster.ts'
 import { JournalFixture } from './support/fixture.ts'
 
 const database = await sharePostgres()

@@ -7,7 +7,7 @@ import { until } from '@settee/test-support/until'
 import { cluster } from '../src/module.ts'
 import { locateJournals } from '../src/partitions/addresses.ts'
 import { PartitionHost, type HostOptions } from '../src/partitions/host.ts'
-import { TestCluster } from '../src/testing.ts'
+import { TestCluster } from './support/test-cluster.ts'
 
 const database = await sharePostgres()
 after(() => database.stop())

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { makeBigTrace, makeHostileTrace, spanAt, traceOf } from '../src/testing.ts'
+import { makeBigTrace, makeHostileTrace, spanAt, traceOf } from '../test/support/traces.ts'
 import { findCriticalPath, sumTimeShares } from './critical-path.ts'
 import { buildSpanTree, findCauses } from '../src/span-tree.ts'
 import { listRows, revealSpan, type WaterfallRow } from './waterfall.ts'

@@ -1,6 +1,7 @@
 /** The tokens and decorators by which providers receive Settee's clients. */
 import { Inject } from '@nestjs/common'
 import {
+  type Settings,
   applicationContext,
   resourceOf,
   settingsOf,
@@ -22,7 +23,7 @@ import { checkDefinition, checkInjectionPlace, ownDeclarationsOf } from './decla
 export type Client<Of extends Contract> = ClientOf<Of['methods']>
 
 /** The type of injected settings: `SettingsOf<typeof shopSettings>`. */
-export type SettingsOf<Of extends SettingsModule<ConfigSchema>> = ReturnType<Of['of']>
+export type SettingsOf<Of extends SettingsModule<ConfigSchema>> = Settings<Of['settings']>
 
 /** The type of an injected resource: `ResourceValue<typeof database>`. */
 export type ResourceValue<Of extends Resource<unknown>> =

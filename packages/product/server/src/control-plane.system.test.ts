@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import type { Change, Incident, Overview, RunningApp, TimelineEntry } from '@settee/boot'
-import { ask, follow, type Following } from '@settee/boot/internal/testing'
+import { ask, follow, type Following } from '@settee/test-support/http-client'
 import { checkValue, type AnyMethod } from '@settee/kit'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import { registryApi, type ServiceDetail, type ServiceSummary } from '@settee/registry/internal/api'

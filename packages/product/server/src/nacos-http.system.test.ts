@@ -1,7 +1,7 @@
 /** Nacos's HTTP API. The expected answers are those of a Nacos 2.5.1 server. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { config, documentsOf } from '@settee/config/internal/module'
 import { createManualClock } from '@settee/kit'
 import { NacosClient, NacosConfigClient, type NacosInstance } from '@settee/nacos/internal'

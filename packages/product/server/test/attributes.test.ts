@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestCluster } from '@settee/cluster/internal/testing'
+import { TestCluster } from '@settee/test-support/test-cluster'
 import { sharePostgres } from '@settee/databases/shared'
 import { orchestrate } from '@settee/saga'
 import { schedulerOf } from '@settee/scheduler/internal/module'

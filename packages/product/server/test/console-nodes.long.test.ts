@@ -3,7 +3,7 @@
  * `--keep-screenshots` saves a picture of each.
  */
 import { after, before, test } from 'node:test'
-import { TestCluster } from '@settee/cluster/internal/testing'
+import { TestCluster } from '@settee/test-support/test-cluster'
 import { freePort } from '@settee/databases/free-port'
 import { sharePostgres } from '@settee/databases/shared'
 import { startControlPlane } from '@settee/test-support/control-plane'

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createApp, defineModule, http, type AppContext } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { dynamicSettings } from '@settee/config'
 import { sharePostgres } from '@settee/databases/shared'
 import { defineRules, monitorSharding } from '@settee/dbproxy'

@@ -1,7 +1,7 @@
 /** What an embedded control plane advises is what its user has to type. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { startNode } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'

@@ -1,7 +1,7 @@
 /** Tests OpenID Connect against a real provider, whose tokens a test can forge. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { cookiesOf, startWithProvider, Visitor } from './support/login.ts'
 
 const stack = new AsyncDisposableStack()

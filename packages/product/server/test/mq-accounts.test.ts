@@ -1,7 +1,7 @@
 /** Imported RocketMQ accounts in a cluster. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestCluster } from '@settee/cluster/internal/testing'
+import { TestCluster } from '@settee/test-support/test-cluster'
 import { sharePostgres } from '@settee/databases/shared'
 import { createControlPlane } from '../src/index.ts'
 import { call, quiet, startPair } from './support/nodes.ts'

@@ -10,9 +10,9 @@ import {
   type Overview,
   type RunningApp,
 } from '@settee/boot'
-import { ask, follow } from '@settee/boot/internal/testing'
+import { ask, follow } from '@settee/test-support/http-client'
 import { until } from '@settee/test-support/until'
-import { TestCluster } from '@settee/cluster/internal/testing'
+import { TestCluster } from '@settee/test-support/test-cluster'
 import { dynamicSettings } from '@settee/config'
 import { sharePostgres } from '@settee/databases/shared'
 import { systemClock } from '@settee/kit'

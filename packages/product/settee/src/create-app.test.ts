@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { http, type RunningApp } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { SetteeError } from '@settee/kit'
 import type { Trace, TraceSummary } from '@settee/observe/internal/api'
 import {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { get } from 'node:http'
 import { test, type TestContext } from 'node:test'
 import { createApp } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { guard } from '@settee/guard/internal/module'
 import {
   createManualClock,

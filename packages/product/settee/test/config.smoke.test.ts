@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createApp, defineModule, defineSettings, settingsOf } from '@settee/boot'
-import { follow } from '@settee/boot/internal/testing'
+import { follow } from '@settee/test-support/http-client'
 import { dynamicSettings } from '@settee/config'
 import type { ApplicationView } from '@settee/config/internal/api'
 import { createTemporaryFolder } from '@settee/test-support/folder'

@@ -1,7 +1,7 @@
 /** The refusals of access rules, as the HTTP and gRPC callers of a runtime see them. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestAccess } from '@settee/access/internal/testing'
+import { TestAccess } from '@settee/test-support/test-access'
 import { statusOf } from '@settee/grpc'
 import { scheduleRequest } from '../src/jobs/messages.ts'
 import { daprService, layottoService } from '../src/protocol/fields.ts'

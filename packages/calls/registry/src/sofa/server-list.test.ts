@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { registry } from '../module.ts'
 import { sofaRegistry } from './module.ts'

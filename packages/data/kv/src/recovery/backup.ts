@@ -1,6 +1,6 @@
 /** Takes a backup from a running store, or from the folder of a stopped node. */
 import { randomUUID } from 'node:crypto'
-import { isSetteeError, messageOf, systemClock } from '@settee/kit/internal'
+import { isSetteeError, systemClock } from '@settee/kit/internal'
 import { parseClusterId, readFolderOwner } from '@settee/raft/internal'
 import { listRanges } from '../client/admin.ts'
 import type { Router } from '../client/router.ts'

@@ -196,8 +196,8 @@ export function unauthorizedError(): Error {
 /**
  * Returns the cookie that authenticates the console's requests after it was opened with the token.
  */
-export function tokenCookie(request: IncomingMessage, token: string | Secret): string {
-  const value = encodeURIComponent(typeof token === 'string' ? token : token.reveal())
+export function tokenCookie(request: IncomingMessage, token: string): string {
+  const value = encodeURIComponent(token)
   const secure = originOf(request.socket).isSecure ? '; Secure' : ''
   return `${cookieName(request)}=${value}; Path=/; HttpOnly; SameSite=Strict${secure}`
 }

@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import { afterEach, describe, test } from 'node:test'
 import type { EventStreamOptions } from './event-streams.ts'
 import { createRoutes } from './api-routes.ts'
-import { ask, follow } from '../testing.ts'
+import { ask, follow } from '../../test/support/http-client.ts'
 import { createTestServer, type TestServer } from '../../test/support/http/server.ts'
 
 const pollMs = 250

@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net'
 import { afterEach, describe, test } from 'node:test'
 import { createSeededRandom, systemClock, type Random } from '@settee/kit'
 import type { HttpServerOptions } from './http-server.ts'
-import { ask, follow } from '../testing.ts'
+import { ask, follow } from '../../test/support/http-client.ts'
 import { createTestServer, type TestServer } from '../../test/support/http/server.ts'
 
 const cleanups: (() => Promise<void>)[] = []

@@ -7,7 +7,7 @@ import { brotliCompressSync, brotliDecompressSync } from 'node:zlib'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
 import { openStaticSite } from './static-site.ts'
-import { ask } from '../testing.ts'
+import { ask } from '../../test/support/http-client.ts'
 import { createTestServer, type TestServer } from '../../test/support/http/server.ts'
 
 const script = 'console.log("settee")\n'.repeat(100)

@@ -5,7 +5,7 @@
 import type { TestContext } from 'node:test'
 import { createApp, defineModule, defineSettings, http, settingsOf } from '@settee/boot'
 import type { App, Change, Incident, ModuleInstance, RunningApp } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { freePort } from '@settee/databases/free-port'
 import { createManualClock, messageOf, type Logger, type ResponseOf } from '@settee/kit'
 import { startControlPlane } from '@settee/test-support/control-plane'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { createManualClock, createSeededRandom, Secret } from '@settee/kit'
-import { startProxy } from '@settee/wire/internal/testing'
+import { startProxy } from '@settee/test-support/forward-proxy'
 import type { StoredAlert } from '../core/alerts.ts'
 import { createLogs } from '../log/logs.ts'
 import type { WebhookState } from './api.ts'

@@ -3,7 +3,7 @@
  * It is created at the first change of voters, and takes each such change before the group does.
  * So it has a majority whenever today's members have one, also after all founders have left.
  */
-import { isSetteeError, sleep } from '@settee/kit/internal'
+import { sleep } from '@settee/kit/internal'
 import { hasQuorum, isJoint } from '../core/configuration.ts'
 import type { Member } from '../core/types.ts'
 import { raftError } from '../errors.ts'

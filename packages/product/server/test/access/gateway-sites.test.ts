@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestAccess } from '@settee/access/internal/testing'
+import { TestAccess } from '@settee/test-support/test-access'
 import { http } from '@settee/boot'
 import { config, documentsOf } from '@settee/config/internal/module'
 import { gatewayServer } from '@settee/gateway/internal/server'

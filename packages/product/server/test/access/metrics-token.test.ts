@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { http } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { authenticate } from '@settee/wire/internal'
 import { listenerAddressOf } from '@settee/test-support/control-plane'
 import { Socket } from 'node:net'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { AccessSite } from '../support/access-site.ts'
 
 test('a revoked token does not block its address, but a guess next to it does', async (t) => {

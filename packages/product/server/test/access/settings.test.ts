@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { defineModule } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import type { Secret } from '@settee/kit'
 import { NacosConfigClient } from '@settee/nacos/internal'
 import { createTemporaryFolder } from '@settee/test-support/folder'

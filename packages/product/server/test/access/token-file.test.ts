@@ -3,7 +3,7 @@ import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { TokenRow } from '@settee/access/internal/api'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { currentCaller } from '@settee/kit'
 import { producer, topic } from '@settee/mq'
 import { client, defineContract, method, serve } from '@settee/rpc'

@@ -10,7 +10,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { createApp, type RunningApp } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { dynamicSettings } from '@settee/config'
 import { createManualClock, withBusinessKey } from '@settee/kit'
 import { sidecarModule } from '@settee/mesh/internal/module'

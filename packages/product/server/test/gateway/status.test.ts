@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Incident } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import type { GatewayRow, GatewayView } from '@settee/gateway/internal/api'
 import { createManualClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'

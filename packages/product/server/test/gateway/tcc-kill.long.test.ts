@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { freePort } from '@settee/databases/free-port'
 import { TestSite, type FileFields } from '@settee/test-support/gateway'
 import { currentContext } from '@settee/kit'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import type { Incident, TimelineEntry } from '@settee/boot'
-import { TestCluster } from '@settee/cluster/internal/testing'
+import { TestCluster } from '@settee/test-support/test-cluster'
 import { sharePostgres } from '@settee/databases/shared'
 import { partitionOfFiring, schedulerOf } from '@settee/scheduler/internal/module'
 import { until } from '@settee/test-support/until'

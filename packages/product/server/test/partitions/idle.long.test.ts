@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestCluster } from '@settee/cluster/internal/testing'
+import { TestCluster } from '@settee/test-support/test-cluster'
 import { startPostgres } from '@settee/databases/postgres'
 import { startRelay } from '@settee/test-support/relay'
 import { watchStatements } from '@settee/test-support/statement-counter'

@@ -2,7 +2,7 @@
 import type { RuleFile } from '@settee/access/internal'
 import type { InstanceRow } from '@settee/access/internal/api'
 import type { App, RunningApp, StartOptions } from '@settee/boot/internal'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import {
   startControlPlane,
   withDefaultFlags,

@@ -1,7 +1,7 @@
 /** A control plane with a queue and a scheduler whose access rules a test changes directly. */
 import type { TestContext } from 'node:test'
 import type { RuleFile } from '@settee/access/internal'
-import { TestAccess } from '@settee/access/internal/testing'
+import { TestAccess } from '@settee/test-support/test-access'
 import { createApp, defineModule, http, type AppContext, type Module } from '@settee/boot'
 import { queueSettings } from '@settee/mq'
 import { mq } from '@settee/mq/internal/module'

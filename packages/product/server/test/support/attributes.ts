@@ -1,7 +1,7 @@
 /** Workflows whose attributes are easy to confuse, and the search for them in a database. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestCluster } from '@settee/cluster/internal/testing'
+import { TestCluster } from '@settee/test-support/test-cluster'
 import { orchestrate } from '@settee/saga'
 import { until } from '@settee/test-support/until'
 import { defineWorkflow, workflowEvent, workflows, type Workflows } from '@settee/workflow'

@@ -1,10 +1,10 @@
 /** Shared code for tests with several control planes. */
 import assert from 'node:assert/strict'
 import type { RunningApp } from '@settee/boot'
-import { ask } from '@settee/boot/internal/testing'
+import { ask } from '@settee/test-support/http-client'
 import { listenerAddressOf } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
-import type { TestCluster } from '@settee/cluster/internal/testing'
+import type { TestCluster } from '@settee/test-support/test-cluster'
 
 export const quiet = { 'log.level': 'error' }
 

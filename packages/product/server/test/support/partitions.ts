@@ -1,7 +1,7 @@
 /** A cluster with partitions inside the process of a test, and applications on it. */
 import type { TestContext } from 'node:test'
 import { createApp, type Module, type RunningApp } from '@settee/boot'
-import type { TestCluster } from '@settee/cluster/internal/testing'
+import type { TestCluster } from '@settee/test-support/test-cluster'
 import { jobSettings } from '@settee/scheduler'
 import { until } from '@settee/test-support/until'
 import { call, listenerAddressOf, quiet } from './nodes.ts'

@@ -2,7 +2,7 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { RunningApp } from '@settee/boot'
-import { TestCluster } from '@settee/cluster/internal/testing'
+import { TestCluster } from '@settee/test-support/test-cluster'
 import { freePort } from '@settee/databases/free-port'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestAccess } from '@settee/access/internal/testing'
+import { TestAccess } from '@settee/test-support/test-access'
 import { statusOf } from '@settee/grpc'
 import { message, repeated, text } from '@settee/protobuf/internal/schema'
 import { until } from '@settee/test-support/until'

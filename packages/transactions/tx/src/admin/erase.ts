@@ -1,6 +1,6 @@
 /** Serves `settee tx erase`. */
 import type { ApiHandlers, AppContext } from '@settee/boot/internal'
-import { explainNotFound, findErasureObstacle, finishErasure } from '@settee/boot/internal/archive'
+import { explainNotFound, finishErasure } from '@settee/boot/internal/archive'
 import type { txApi } from '../api.ts'
 import { txError } from '../errors.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
@@ -30,8 +30,6 @@ export function createEraseHandler(
     )
   }
   return async ({ xid }, { describe }) => {
-    const obstacle = findErasureObstacle(ctx)
-    if (obstacle !== undefined) throw refuse(obstacle)
     const endedAt = await findEndedAt(xid)
     if (!(await server.eraseTransaction(xid, endedAt ?? 0)))
       throw refuse(`${xid} has not finished, so it cannot be erased`)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { RuleFile } from '@settee/access/internal'
-import { TestAccess } from '@settee/access/internal/testing'
+import { TestAccess } from '@settee/test-support/test-access'
 import { createFileJournal } from '@settee/journal/internal'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import {

@@ -1,6 +1,6 @@
 /** Erases the data of all ended firings that have one id, in every partition that has owned it. */
 import { bootError } from '@settee/boot/internal'
-import { explainNotFound, findErasureObstacle, finishErasure } from '@settee/boot/internal/archive'
+import { explainNotFound, finishErasure } from '@settee/boot/internal/archive'
 import { isSetteeError } from '@settee/kit/internal'
 import { formatJobName, callName } from '@settee/scheduler/internal/module'
 import { parseFullName } from '../protocol/full-name.ts'
@@ -29,8 +29,6 @@ export async function eraseInstance(
   const { kind } = instances.monitor
   const { name } = parseFullName(fullName)
   if (name === '' || id === '') throw kind.badOption(`give the name and the id of the ${kind.name}`)
-  const obstacle = findErasureObstacle(instances)
-  if (obstacle !== undefined) throw kind.refuseErasure(obstacle)
   const identity = { name, id }
   const owner = await locate(instances, identity)
   const others = listOwners(instances, identity).filter((one) => one !== owner)

@@ -1,6 +1,6 @@
 /** Traces for tests: a large realistic one, and one with hostile content. */
 import { createSeededRandom } from '@settee/kit/internal'
-import type { Trace, TraceLog, TraceSpan } from './api.ts'
+import type { Trace, TraceLog, TraceSpan } from '../../src/api.ts'
 
 const startedAt = Date.UTC(2026, 0, 5, 12)
 

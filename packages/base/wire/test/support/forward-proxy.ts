@@ -4,7 +4,7 @@ import { createServer, request as sendRequest } from 'node:http'
 import { connect, type AddressInfo } from 'node:net'
 import { pipeline } from 'node:stream'
 import type { TestContext } from 'node:test'
-import { pipeBody } from './pipe.ts'
+import { pipeBody } from '../../src/pipe.ts'
 
 /** @param portOf maps the port that a request names to the local one; 0 refuses a tunnel. */
 export async function startProxy(

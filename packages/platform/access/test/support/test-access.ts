@@ -1,12 +1,12 @@
 /** A real `Access` for tests in one process, without a control plane. */
 import { defineModule, type Module } from '@settee/boot/internal'
 import { systemClock, type Access, type Caller, type Clock } from '@settee/kit/internal'
-import { emptyPolicy, type Policy, type PublicToken } from './core/policy.ts'
-import { findProblems, type RuleFile } from './core/rule-file.ts'
-import { TrafficTable, type TrafficRow } from './core/traffic.ts'
-import { accessError } from './errors.ts'
-import { PolicyAccess } from './policy-access.ts'
-import { describeToken, generateToken, hashToken } from './tokens.ts'
+import { emptyPolicy, type Policy, type PublicToken } from '../../src/core/policy.ts'
+import { findProblems, type RuleFile } from '../../src/core/rule-file.ts'
+import { TrafficTable, type TrafficRow } from '../../src/core/traffic.ts'
+import { accessError } from '../../src/errors.ts'
+import { PolicyAccess } from '../../src/policy-access.ts'
+import { describeToken, generateToken, hashToken } from '../../src/tokens.ts'
 
 export interface TestToken {
   readonly token: string

@@ -1,0 +1,2 @@
+/** A large trace, and one with hostile content. */
+export * from '../../../packages/platform/observe/test/support/traces.ts'
