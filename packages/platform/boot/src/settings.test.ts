@@ -16,7 +16,7 @@ async function start(t: TestContext) {
     .use(shop)
     .start({ argv: ['--shop.limit=6'] })
   t.after(() => running.stop())
-  const settings = shop.of(running.context)
+  const settings = settingsOf(running.context, shop)
   const notified: string[] = []
   settings.onChange((keys) =>
     notified.push(`${keys.join()}: ${settings.limit} ${settings.prices[0]}`),
@@ -76,5 +76,5 @@ test('a trial selects its share of users, and keeps them when it grows', async (
 test('reading settings that the application does not use is an error', async (t) => {
   const { ctx } = await start(t)
   const other = defineSettings('other', { a: { type: 'string', default: '', summary } })
-  assert.throws(() => other.of(ctx), /add them with \.use/)
+  assert.throws(() => settingsOf(ctx, other), /add them with \.use/)
 })

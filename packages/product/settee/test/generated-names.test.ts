@@ -8,6 +8,7 @@ import { createTemporaryFolder } from '@settee/test-support/folder'
 import { onCleanUp } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
 import fc from 'fast-check'
+import { settingsOf } from '@settee/boot'
 import * as settee from '../src/index.ts'
 import { callCommand } from './support/call-command.ts'
 
@@ -226,7 +227,7 @@ test('settings', async (t) => {
   const site = await openSite(t, [declared])
   await site.run('config set', 'shop', ...names.map((name) => `shop.${name}=<${name}>`))
   await site.restart()
-  for (const name of names) assert.equal(declared.of(site.context())[name], `<${name}>`)
+  for (const name of names) assert.equal(settingsOf(site.context(), declared)[name], `<${name}>`)
 })
 
 test('services', async (t) => {

@@ -255,7 +255,7 @@ test('output fits into 100 columns, and values that a user copies are not trunca
     'the rollback of purchase order-42 has stopped; its rows stay locked until you decide'
   const shared = { at: 0, module: 'tx', message: text }
   const answers: Readonly<Record<string, object>> = {
-    '/api/v1/system/needs?': [
+    '/api/v1/system/incidents?': [
       { ...shared, id: `tx:${xid}`, since: 0, page: `/transactions/${encodeURIComponent(xid)}` },
     ],
     '/api/v1/system/changes?limit=100': [

@@ -147,7 +147,7 @@ export const tx: Module = defineModule({
       timeline: (key) => findTimelineEvents(server, archive, key),
       handlers: {
         ...createHandlers(server, archive, throughput, stuckBefore),
-        erase: createEraseHandler(ctx, server, archive),
+        erase: createEraseHandler(server, archive),
       },
     }
   },

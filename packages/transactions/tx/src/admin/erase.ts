@@ -1,5 +1,5 @@
 /** Serves `settee tx erase`. */
-import type { ApiHandlers, AppContext } from '@settee/boot/internal'
+import type { ApiHandlers } from '@settee/boot/internal'
 import { explainNotFound, finishErasure } from '@settee/boot/internal/archive'
 import type { txApi } from '../api.ts'
 import { txError } from '../errors.ts'
@@ -8,7 +8,6 @@ import type { TxServer } from '../server.ts'
 import { findArchived, type TransactionArchive } from './archive.ts'
 
 export function createEraseHandler(
-  ctx: AppContext,
   server: TxServer,
   archive: TransactionArchive,
 ): ApiHandlers<typeof txApi.methods>['erase'] {
