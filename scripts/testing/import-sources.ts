@@ -1,7 +1,7 @@
 /**
  * Imports test files without Node's resolution of Settee's own sources, which is a third of their
- * load time. It is narrower than `importQuickly` of kit, because tests load several releases of one
- * third-party package: only relative `.ts` paths and the names of workspaces are shortened.
+ * load time. Tests load several releases of one
+ * third-party package, so only relative `.ts` paths and the names of workspaces are shortened.
  */
 import { registerHooks, type ModuleHooks, type ResolveFnOutput } from 'node:module'
 

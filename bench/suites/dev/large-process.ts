@@ -6,7 +6,6 @@ import { flushCompileCache } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Module } from '@settee/boot'
-import { importQuickly } from '@settee/kit/internal/import-quickly'
 
 export interface Usage {
   readonly cpuUs: number
@@ -16,7 +15,7 @@ export interface Usage {
 const template = join(import.meta.dirname, 'greeter/module.ts')
 
 // Loads the server in the same way as the command does.
-const { createControlPlane } = await importQuickly(import.meta.url, () => import('@settee/server'))
+const { createControlPlane } = await import('@settee/server')
 const app = createControlPlane()
 for (let i = 1; i <= 10; i++) {
   // Node treats each URL as a separate module, with its own code.

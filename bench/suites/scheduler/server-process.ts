@@ -2,10 +2,9 @@
 import { once } from 'node:events'
 import type { Worker } from 'node:worker_threads'
 import { inLanes, reportReady } from '@settee/bench'
-import { importQuickly } from '@settee/kit/internal/import-quickly'
 import type { Definition } from '../../../packages/work/scheduler/src/core/options.ts'
 
-const { createControlPlane } = await importQuickly(import.meta.url, () => import('@settee/server'))
+const { createControlPlane } = await import('@settee/server')
 const { schedulerOf } = await import('../../../packages/work/scheduler/src/module.ts')
 const ports = ['http', 'tx', 'registry', 'observe'].map((name) => `--${name}.port=0`)
 const { listeners, context: ctx } = await createControlPlane().start({

@@ -1,5 +1,4 @@
 /** The `settee` command, started by bin/settee.js. */
-import { importQuickly } from '@settee/kit/internal/import-quickly'
 import { directCommands } from '@settee/server/internal/direct-commands'
 
 const argv = process.argv.slice(2)
@@ -9,9 +8,9 @@ const wantsHelp = ownArgv.includes('--help') || ownArgv.includes('-h')
 const loadCommand = directCommands.get(argv.slice(0, 2).join(' '))
 
 if (loadCommand !== undefined && !wantsHelp) {
-  const main = await importQuickly(import.meta.url, loadCommand)
+  const main = await loadCommand()
   await main(argv.slice(2))
 } else {
-  const { runCli } = await importQuickly(import.meta.url, () => import('./cli.ts'))
+  const { runCli } = await import('./cli.ts')
   await runCli(argv)
 }

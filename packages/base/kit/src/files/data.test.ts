@@ -66,9 +66,9 @@ describe('a file is refused with its name, the line and the cause', () => {
     ['yaml', Buffer.from('a: 1\r\n\r\nb: Köln', 'latin1'), /:3: the text is not UTF-8/],
     ['yaml', Buffer.from('a: 支').subarray(0, -1), /:1: the text is not UTF-8/],
     ['json', utf16('{}'), /:1: .* UTF-16 without a byte order mark/],
-    ['json', utf16('\ufeff{\n}').subarray(0, -1), /:2: .* half a character/],
-    ['json', utf16('\ufeff{"a":"\ud83d"}'), /:1: .* half a character/],
-    ['json', Buffer.from('fffe00007b000000', 'hex'), /:1: the text is UTF-32/],
+    ['json', utf16('\ufeff{\n}').subarray(0, -1), /:2: the text is not UTF-16LE/],
+    ['json', utf16('\ufeff{"a":"\ud83d"}'), /:1: the text is not UTF-16LE/],
+    ['json', Buffer.from('fffe00007b000000', 'hex'), /:1: the text has a zero byte/],
     [
       'json',
       '{"a":1,\n"b":{"c":1,\n"\\u0063":2}}',

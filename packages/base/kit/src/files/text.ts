@@ -2,7 +2,6 @@
  * Decodes files and piped input as UTF-8, or as UTF-16 with a byte order mark. Other encodings are
  * refused, because a wrong guess would silently change names and keys.
  */
-import { isUtf8 } from 'node:buffer'
 import { closeSync, openSync, readSync } from 'node:fs'
 import { defineErrors, messageOf, type ErrorFactory } from '../errors.ts'
 
@@ -20,6 +19,11 @@ const fileError: ErrorFactory<keyof typeof fileErrors> = defineErrors(fileErrors
 
 const maxFileBytes = 256 * 2 ** 20
 const chunkBytes = 64 * 1024
+/** By the two bytes of the byte order mark. Windows PowerShell writes the first. */
+const markedEncodings: Readonly<Record<string, string>> = {
+  '255 254': 'UTF-16LE',
+  '254 255': 'UTF-16BE',
+}
 
 /** @param position a file, with line and column where they are known. */
 export function badFile(position: string, problem: string): Error {
@@ -71,36 +75,19 @@ function readBytes(path: string): Buffer {
  * @throws SETTEE_CONFIG_BAD_FILE with the first line that cannot be decoded.
  */
 export function decodeText(bytes: Uint8Array, origin: string): string {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const byteOrderMark = buffer.toString('hex', 0, 4)
-  if (byteOrderMark === 'fffe0000' || byteOrderMark === '0000feff')
-    throw badEncoding(origin, 1, 'is UTF-32')
-  const isUtf16 = byteOrderMark.startsWith('fffe') || byteOrderMark.startsWith('feff')
-  const text = isUtf16 ? decodeUtf16(buffer, origin) : decodeUtf8(buffer, origin)
-  const zeroAt = text.indexOf('\0')
-  if (zeroAt !== -1) {
-    const problem = 'has a zero byte, as UTF-16 without a byte order mark and binary files do'
-    throw badEncoding(origin, lineAt(text, zeroAt), problem)
+  const encoding = markedEncodings[`${bytes[0]} ${bytes[1]}`] ?? 'UTF-8'
+  let text: string
+  try {
+    text = new TextDecoder(encoding, { fatal: true }).decode(bytes)
+  } catch {
+    const lossyText = new TextDecoder(encoding).decode(bytes)
+    const line = lineAt(lossyText, lossyText.indexOf('\uFFFD'))
+    throw badEncoding(origin, line, `is not ${encoding} (it may be GBK or Latin-1)`)
   }
-  return text.replace(/^\uFEFF+/, '')
-}
-
-function decodeUtf8(buffer: Buffer, origin: string): string {
-  if (isUtf8(buffer)) return buffer.toString()
-  // Decoding replaces the first invalid byte, so the re-encoded text first differs from the input
-  // at that byte.
-  const decoded = Buffer.from(buffer.toString())
-  const invalidAt = buffer.findIndex((byte, index) => byte !== decoded[index])
-  const line = lineAt(buffer.toString('latin1'), invalidAt === -1 ? buffer.length : invalidAt)
-  throw badEncoding(origin, line, 'is not UTF-8 (it may be GBK or Latin-1)')
-}
-
-function decodeUtf16(buffer: Buffer, origin: string): string {
-  const units = Buffer.from(buffer.subarray(0, buffer.length - (buffer.length % 2)))
-  const text = (buffer[0] === 0xfe ? units.swap16() : units).toString('utf16le')
-  const invalidAt = units.length < buffer.length ? text.length : text.search(/\p{Surrogate}/u)
-  if (invalidAt === -1) return text
-  throw badEncoding(origin, lineAt(text, invalidAt), 'begins as UTF-16 but has half a character')
+  const zeroAt = text.indexOf('\0')
+  if (zeroAt === -1) return text
+  const problem = 'has a zero byte, as UTF-16 without a byte order mark and binary files do'
+  throw badEncoding(origin, lineAt(text, zeroAt), problem)
 }
 
 function badEncoding(origin: string, line: number, problem: string): Error {

@@ -5,6 +5,7 @@
 import type { MetadataInfo, MetadataRequest } from '@settee/discovery/internal'
 import { java } from '@settee/hessian/internal'
 import { defineContract, openGuard, silentMeter } from '@settee/kit/internal'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 import type { RpcClient } from '../client/client-types.ts'
 import { FilterChain } from '../filters.ts'
 import { javaMethod } from '../java/method.ts'
@@ -76,13 +77,11 @@ export function serveMetadata({
 }: Pick<ServingOptions, 'clock' | 'report'> & { readonly services: ServedServices }): (
   info: MetadataInfo,
 ) => void {
-  const revisions = new Map<string, MetadataInfo>()
-  const handlers = { getMetadataInfo: (revision: string) => toJava(revisions.get(revision)) }
+  const revisions = createLruCache<string, MetadataInfo>(maxRevisions)
+  const handlers = { getMetadataInfo: (revision: string) => toJava(revisions.peek(revision)) }
   return (info) => {
     const { app: application, revision } = info
-    revisions.delete(revision)
     revisions.set(revision, info)
-    if (revisions.size > maxRevisions) revisions.delete(revisions.keys().next().value!)
     const id = { version: '1.0.0', uniqueId: application }
     const contract = defineContract(serviceName, hessianMethods, id)
     if (services.get(contract.serviceName) !== undefined) return

@@ -6,6 +6,7 @@
 import { currentContext, isSetteeError, silentTracer } from '@settee/kit/internal'
 import type { Clock, Counter, Histogram, Meter, Span, Tracer } from '@settee/kit/internal'
 import { digestOf, type DatabaseSystem } from '@settee/sql/internal/text'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 import type { NotableStatement, Route, StatementCounts } from '../api.ts'
 import { metrics } from '../metrics.ts'
 import type { DialectName } from './ports.ts'
@@ -47,7 +48,7 @@ export class Statistics {
   readonly byShard: readonly Total[]
   readonly #byRoute: Readonly<Record<Route, Total>>
   readonly #seconds: Readonly<Record<'scatter' | 'cross', Histogram>>
-  readonly #notableStatements = new Map<string, NotableStatement>()
+  readonly #notableStatements = createLruCache<string, NotableStatement>(maxNotable)
 
   constructor(options: StatisticsOptions) {
     const { meter, rulesName: rules, shardNames, dialect } = options
@@ -86,7 +87,7 @@ export class Statistics {
 
   /** The digests of the most recent statements that were refused or used several shards. */
   get notable(): NotableStatement[] {
-    return [...this.#notableStatements.values()]
+    return [...this.#notableStatements.values()].toReversed()
   }
 
   /** The span of a caller in this process, if it is being recorded. */
@@ -112,7 +113,6 @@ export class Statistics {
     const text = statement.digest.slice(0, maxTextLength)
     const key = `${route} ${text}`
     const { count = 0, sumMs = 0 } = this.#notableStatements.get(key) ?? {}
-    this.#notableStatements.delete(key)
     this.#notableStatements.set(key, {
       text,
       route,
@@ -121,8 +121,6 @@ export class Statistics {
       sumMs: sumMs + durationMs,
       lastAt: clock.now(),
     })
-    if (this.#notableStatements.size > maxNotable)
-      this.#notableStatements.delete(this.#notableStatements.keys().next().value!)
   }
 }
 

@@ -2,6 +2,7 @@
 import type { AppContext, Instance, MetricsAccess, ShownBy } from '@settee/boot/internal'
 import { connectedProcessesOf } from '@settee/boot/internal/reports'
 import * as v from 'valibot'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 import type { InstanceRow } from '../api.ts'
 import { isAhead, stampsOf, type PolicyUpdate, type Stamps } from '../core/policy.ts'
 import { maxNameLength } from '../core/rule-file.ts'
@@ -50,8 +51,8 @@ export class Reports {
   readonly #access: PolicyAccess
   readonly #state: AccessState
   readonly #latest = new WeakMap<Instance, Omit<Report, 'batches'>>()
-  /** The last batch of each reporter; the least recent reporter is first. */
-  readonly #sequences = new Map<string, number>()
+  /** The last batch of each reporter. */
+  readonly #sequences = createLruCache<string, number>(maxReporters)
   #traffic: TrafficTable
 
   constructor(ctx: AppContext, access: PolicyAccess, state: AccessState) {
@@ -87,10 +88,7 @@ export class Reports {
     this.#latest.set(from, report)
     for (const { sequence, overflowCount, rows } of batches) {
       if (sequence <= (this.#sequences.get(key) ?? 0)) continue
-      this.#sequences.delete(key)
       this.#sequences.set(key, sequence)
-      if (this.#sequences.size > maxReporters)
-        this.#sequences.delete(this.#sequences.keys().next().value!)
       // The control plane sees all other actions itself. A process could otherwise put any right,
       // such as reading secrets, into a draft.
       const reported = rows.filter((row): row is CountedAttempt => reportedActions.has(row.action))

@@ -4,6 +4,7 @@
  */
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Clock } from '@settee/kit/internal'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { AttributeHashes } from './attribute-hashes.ts'
 import { decompressSection, type BlockHead } from './block-file.ts'
 import type { Block, BlockStore } from './block-store.ts'
@@ -78,7 +79,7 @@ export class ArchiveSearch<Item> {
   readonly attributes: AttributeHashes<Item>
   readonly #options: SearchOptions<Item>
   readonly #keys = new KeyIndex()
-  readonly #missesByTexts = new Map<string, WeakSet<Block>>()
+  readonly #missesByTexts = createLruCache<string, WeakSet<Block>>(maxRememberedSearches)
 
   constructor(options: SearchOptions<Item>) {
     this.#options = options
@@ -172,9 +173,7 @@ export class ArchiveSearch<Item> {
   #missesOf(texts: readonly string[]): WeakSet<Block> {
     const [all, key] = [this.#missesByTexts, JSON.stringify(texts)]
     const misses = all.get(key) ?? new WeakSet<Block>()
-    all.delete(key)
     all.set(key, misses)
-    if (all.size > maxRememberedSearches) all.delete(all.keys().next().value!)
     return misses
   }
 }

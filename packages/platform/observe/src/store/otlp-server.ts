@@ -19,6 +19,7 @@ import {
 } from '@settee/kit/internal'
 import { encodeMessage } from '@settee/protobuf/internal'
 import { formatAddress, HttpListener, readBody } from '@settee/wire/internal'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { observeError } from '../errors.ts'
 import type { LatestMetrics } from './latest-metrics.ts'
 import { LoadLimit } from './load-limit.ts'
@@ -103,8 +104,8 @@ export class OtlpServer {
   #recentBodies: RecentBodies | undefined
   readonly #loadLimit: LoadLimit
   #receivingBytes = 0
-  /** The digests of recent bodies, oldest first. */
-  readonly #recentDigests = new Set<string>()
+  /** The digests of recent bodies. */
+  readonly #recentDigests = createLruCache<string, true>(maxRecentDigests)
   #refusedCount = 0
   #port: number
 
@@ -243,7 +244,7 @@ export class OtlpServer {
     const digest = kind + hash('sha256', bytes, 'base64')
     if (digests.has(digest)) return 0
     const rejectedCount = decoders[kind]?.(bytes, sink) ?? 0
-    if (digests.add(digest).size > maxRecentDigests) digests.delete(digests.values().next().value!)
+    digests.set(digest, true)
     this.#saveBody(kind, bytes)
     return rejectedCount
   }

@@ -2,6 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { AppContext } from '@settee/boot/internal'
 import type { GrpcMethod } from '@settee/grpc/internal/server'
+import { type LruCache, createLruCache } from '@settee/kit/internal/lru-cache'
 import type { BuildingBlock } from '../block.ts'
 import type { Resource } from '../config/model.ts'
 import { CountingBreaker } from './breaker.ts'
@@ -21,8 +22,8 @@ export class Resiliency {
   readonly #isUsed: boolean
   readonly #stopping = new AbortController()
   readonly #requests = new AsyncLocalStorage<{ readonly signal: AbortSignal }>()
-  /** By app id and method, each with the least recently used first. */
-  readonly #appPolicies = new Map<string, Map<string, Policy>>()
+  /** By app id and method. */
+  readonly #appPolicies = createLruCache<string, LruCache<string, Policy>>(maxAppCount)
   readonly #noPolicy: Policy
 
   /** @throws SETTEE_RUNTIME_BAD_OPTION. */
@@ -47,8 +48,10 @@ export class Resiliency {
   forApp(id: string, method: string): Policy {
     if (!this.#isUsed) return this.#noPolicy
     const names = this.#spec.apps.get(id)
-    const methods = remember(this.#appPolicies, id, maxAppCount, () => new Map<string, Policy>())
-    return remember(methods, method, names?.breakerCount ?? defaultBreakerCount, () =>
+    const methods = remember(this.#appPolicies, id, () =>
+      createLruCache<string, Policy>(names?.breakerCount ?? defaultBreakerCount),
+    )
+    return remember(methods, method, () =>
       this.#create(
         `${JSON.stringify(method.slice(0, 200))} of ${JSON.stringify(id.slice(0, 200))}`,
         names ?? this.#findDefaults('App'),
@@ -117,16 +120,12 @@ export class Resiliency {
   }
 }
 
-/** Looks a value up in a cache that forgets the least recently used one. */
-function remember<Value>(
-  cache: Map<string, Value>,
+function remember<Value extends {}>(
+  cache: LruCache<string, Value>,
   key: string,
-  maxCount: number,
   create: () => Value,
 ): Value {
   const value = cache.get(key) ?? create()
-  cache.delete(key)
   cache.set(key, value)
-  if (cache.size > maxCount) cache.delete(cache.keys().next().value!)
   return value
 }

@@ -1,6 +1,5 @@
 /** `settee runtime run`. The launcher imports this file directly, so that it loads no server code. */
 import type { ConfigSchema } from '@settee/kit/internal'
-import { importQuickly } from '@settee/kit/internal/import-quickly'
 import { readCommandLine } from './flags.ts'
 import { reportErrors } from './report-errors.ts'
 
@@ -18,7 +17,6 @@ export function runRuntime(args: readonly string[]): Promise<void> {
     const line = readCommandLine(args, {})
     if (line.runFile !== undefined)
       return (await import('./file/run-all.ts')).runAll(line.runFile, line)
-    const load = () => import('./one-application.ts')
-    return (await importQuickly(import.meta.url, load)).runApplication(args)
+    return (await import('./one-application.ts')).runApplication(args)
   })
 }

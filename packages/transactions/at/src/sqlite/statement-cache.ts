@@ -6,6 +6,7 @@
  */
 import type { DatabaseSync, SQLInputValue, StatementSync } from 'node:sqlite'
 import { inDriver } from '@settee/drivers/internal'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { sqlite } from './node-sqlite.ts'
 import { prepareExactArrays } from './exact-statements.ts'
 import { txError } from '@settee/tx/internal/resource'
@@ -43,8 +44,8 @@ export interface StatementCache {
  *   outside of global transactions.
  */
 export function createStatementCache(database: DatabaseSync, limit: number): StatementCache {
-  const trackedStatements = new Map<string, CompiledStatement>()
-  const untrackedStatements = new Map<string, CompiledStatement>()
+  const trackedStatements = createLruCache<string, CompiledStatement>(limit)
+  const untrackedStatements = createLruCache<string, CompiledStatement>(limit)
   let analyzer: StatementAnalyzer | undefined
   database.setAuthorizer(
     (action, first, second, schema) =>
@@ -77,15 +78,9 @@ export function createStatementCache(database: DatabaseSync, limit: number): Sta
     compile(text, isTracked) {
       const cache = isTracked ? trackedStatements : untrackedStatements
       const cached = cache.get(text)
-      if (cached !== undefined) {
-        // A Map keeps insertion order, so reinserting makes this the most recently used entry.
-        cache.delete(text)
-        cache.set(text, cached)
-        return cached
-      }
+      if (cached !== undefined) return cached
       const compiled = compileUncached(text, isTracked)
       cache.set(text, compiled)
-      if (cache.size > limit) cache.delete(cache.keys().next().value!)
       return compiled
     },
     clear() {

@@ -5,6 +5,7 @@
  * console that repeats a search every second therefore causes work only for new messages.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 import type { MessageView } from '../api.ts'
 import {
   entryBytes,
@@ -51,7 +52,7 @@ export class Search {
   readonly #store: Store
   readonly #budgetBytes: number
   /** Searches by term, least recently used first. */
-  readonly #searches = new Map<string, TermSearch>()
+  readonly #searches = createLruCache<string, TermSearch>(maxRememberedTerms)
 
   constructor(store: Store, budgetBytes = defaultBudgetBytes) {
     this.#store = store
@@ -61,10 +62,7 @@ export class Search {
   /** Returns the matching messages without their bodies. */
   find(term: string): Promise<Found> {
     const termSearch = this.#searches.get(term) ?? new TermSearch(this.#store, term)
-    this.#searches.delete(term)
     this.#searches.set(term, termSearch)
-    if (this.#searches.size > maxRememberedTerms)
-      this.#searches.delete(this.#searches.keys().next().value!)
     return termSearch.resume(this.#budgetBytes)
   }
 

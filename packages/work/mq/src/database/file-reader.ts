@@ -1,4 +1,5 @@
 /** Reads the queue's files in the database: their blocks, with the recent writes applied. */
+import { type LruCache, createLruCache } from '@settee/kit/internal/lru-cache'
 import { applyWrite, blockAt, blockBytes, cutBlock, maxBlocksPerCall } from './blocks.ts'
 import type { Blocks, BlockSource } from './blocks.ts'
 import type { FileWrite, StoredFile } from './file-machine.ts'
@@ -32,16 +33,15 @@ export async function loadBlocks(
 
 export class FileReader {
   readonly #source: BlockSource
-  readonly #maxCachedBlocks: number
   /** The current content of the blocks that were loaded last, oldest first. */
-  readonly #cache = new Map<string, Uint8Array>()
+  readonly #cache: LruCache<string, Uint8Array>
   /** Copies of the files that are being loaded, which collect the writes of that time. */
   readonly #loads = new Set<StoredFile>()
 
   /** @param maxCachedBlocks above 0, the owner must report each write to {@link onWrite}. */
   constructor(source: BlockSource, maxCachedBlocks = 0) {
     this.#source = source
-    this.#maxCachedBlocks = maxCachedBlocks
+    this.#cache = createLruCache(maxCachedBlocks)
   }
 
   onWrite(file: StoredFile, write: FileWrite): void {
@@ -80,7 +80,7 @@ export class FileReader {
       for (const write of copy.writes) applyWrite(write, (number) => blocks.get(number))
       // An operator may put a lost row back.
       for (const [number, block] of blocks)
-        if (block[0] !== lostByte) this.#addToCache(keyOf(file, number), block)
+        if (block[0] !== lostByte) this.#cache.set(keyOf(file, number), block)
       return blocks.values()
     } finally {
       this.#loads.delete(copy)
@@ -91,12 +91,7 @@ export class FileReader {
     const block = Buffer.alloc(blockBytes)
     const findBlock = (other: number) => (other === number ? block : undefined)
     for (const write of file.writes) applyWrite(write, findBlock)
-    this.#addToCache(keyOf(file, number), block)
-  }
-
-  #addToCache(key: string, block: Uint8Array): void {
-    const cache = this.#cache.set(key, block)
-    if (cache.size > this.#maxCachedBlocks) cache.delete(cache.keys().next().value!)
+    this.#cache.set(keyOf(file, number), block)
   }
 }
 

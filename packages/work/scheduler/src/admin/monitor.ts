@@ -4,6 +4,7 @@
  */
 import type { Incident } from '@settee/boot/internal'
 import { oneLine, several, type Timer } from '@settee/kit/internal'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { stripLog } from '../core/failure-log.ts'
 import { shortageOf } from '../core/limits.ts'
 import type { Firing, Job } from '../core/state.ts'
@@ -76,7 +77,7 @@ const remedies: Readonly<Record<string, string>> = {
 export class JobMonitor {
   readonly #scheduler: Scheduler
   readonly #hasDiskIncidents: boolean
-  readonly #delays = new Map<Job, Delay[]>()
+  readonly #delays = createLruCache<Job, Delay[]>(maxDelayedJobs)
   #lastScan: JobScan | undefined
   /** When each incident was first seen, by its id. */
   #firstSeen = new Map<string, { readonly at: number; readonly steadyMs: number }>()
@@ -204,7 +205,6 @@ export class JobMonitor {
     if (lastDelay?.kind === kind && lastDelay.to >= since) lastDelay.to = now
     else if (delays.push({ kind, from: now, to: now }) > maxDelays) delays.shift()
     this.#delays.set(job, delays)
-    if (this.#delays.size > maxDelayedJobs) this.#delays.delete(this.#delays.keys().next().value!)
     return true
   }
 

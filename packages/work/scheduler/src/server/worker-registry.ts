@@ -1,5 +1,6 @@
 /** The scheduler's side of protocol/worker-api.ts. It also decides when a worker is dead. */
 import { backoffMs } from '@settee/kit/internal'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { callName } from '../core/call-ids.ts'
 import { appendLog, maxRunsWithLog, stripLog } from '../core/failure-log.ts'
 import { stopLimitMs } from '../core/firings.ts'
@@ -83,7 +84,7 @@ export class WorkerRegistry {
    * The job names of attempts that the scheduler ended without an outcome from their worker, by
    * token.
    */
-  readonly #fencedAttempts = new Map<number, string>()
+  readonly #fencedAttempts = createLruCache<number, string>(maxFencedAttempts)
 
   /** Attempts up to this token may have been sent before the scheduler restarted. */
   #lastTokenBeforeRestart = Infinity
@@ -358,8 +359,6 @@ export class WorkerRegistry {
       const reason = messageCatalog.format('job.notSent', { error: text })
       return dispatcher.end(run, { ending: 'released', pauseMs: 0, text: reason, traceId: '' })
     }
-    if (this.#fencedAttempts.size >= maxFencedAttempts)
-      this.#fencedAttempts.delete(this.#fencedAttempts.keys().next().value!)
     this.#fencedAttempts.set(token, run.firing.job.name)
     dispatcher.end(run, {
       ending,

@@ -1,27 +1,22 @@
 /** A cache of plans that drops the least recently used one. */
 import type { MysqlMode } from '@settee/sql/internal/mysql'
+import { createLruCache } from '@settee/kit/internal/lru-cache'
 
 /** Longest text whose plan is cached. Longer texts are mostly INSERTs with many literals. */
 const maxPlanLength = 8192
 
 /** Caches the plans of statements, by text and parser mode. */
-export function createPlanner<Plans>(
+export function createPlanner<Plans extends {}>(
   maxPlans: number,
   analyze: (text: string, mode: MysqlMode) => Plans,
 ): typeof analyze {
-  const plans = new Map<string, Plans>()
+  const plans = createLruCache<string, Plans>(maxPlans)
   return (text, mode) => {
     const key = modeKey(mode) + text
     const cachedPlans = plans.get(key)
-    if (cachedPlans !== undefined) {
-      // A Map keeps insertion order, so reinserting makes this the most recently used entry.
-      plans.delete(key)
-      plans.set(key, cachedPlans)
-      return cachedPlans
-    }
+    if (cachedPlans !== undefined) return cachedPlans
     const newPlans = analyze(text, mode)
     if (text.length > maxPlanLength) return newPlans
-    if (plans.size >= maxPlans) plans.delete(plans.keys().next().value!)
     plans.set(key, newPlans)
     return newPlans
   }

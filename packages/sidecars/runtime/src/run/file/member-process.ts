@@ -1,7 +1,6 @@
 /** The runtime of one application of a run file. It starts the application when its parent says so. */
 import { once } from 'node:events'
 import { enableCompileCache } from 'node:module'
-import { importQuickly } from '@settee/kit/internal/import-quickly'
 
 /** The parent's first message. Its second one starts the application. */
 export interface MemberSetup {
@@ -23,9 +22,10 @@ function send(event: MemberEvent): void {
 
 enableCompileCache()
 const [{ args, env }] = (await once(process, 'message')) as [MemberSetup]
-const [{ reportErrors }, { runApplication }] = await importQuickly(import.meta.url, () =>
-  Promise.all([import('../report-errors.ts'), import('../one-application.ts')]),
-)
+const [{ reportErrors }, { runApplication }] = await Promise.all([
+  import('../report-errors.ts'),
+  import('../one-application.ts'),
+])
 await reportErrors(() =>
   runApplication(args, {
     launch: {
