@@ -24,7 +24,6 @@ export {
   type ManualClock,
   type Timer,
 } from './time/clock.ts'
-export { warnDeprecated } from './deprecation.ts'
 export { configJsonSchema } from './settings/config-json-schema.ts'
 export {
   configErrors,

@@ -1,6 +1,5 @@
 /** For Settee's other packages. Nothing here is promised to users. */
 export * from './index.ts'
-export { addMembers } from './deprecation.ts'
 export { advise, Field, type FieldOrigin } from './files/field.ts'
 export { findJsonMistake } from './files/json.ts'
 export { readBytesFile } from './files/text.ts'

@@ -16,7 +16,6 @@ export {
   clientIdOf,
   defineProtocol,
   exchange,
-  isUnknownRequest,
   hello,
   type Exchange,
   type Exchanges,

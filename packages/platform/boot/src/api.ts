@@ -38,11 +38,6 @@ export const Incident = v.object({
 })
 export type Incident = ShownBy<typeof Incident>
 
-/** Marks a response field of an earlier release; OpenAPI shows it as deprecated. */
-export function deprecatedField<Schema extends v.GenericSchema>(schema: Schema, successor: string) {
-  return v.pipe(schema, v.description(`Deprecated: use ${successor}.`))
-}
-
 /** One event in the timeline of an xid, a business key or a name. */
 export const TimelineEntry = v.object({
   at: v.number(),

@@ -14,7 +14,7 @@ export function describeApi(modules: readonly Module[], version: string): object
   for (const { name, api, isClientApi = false } of modules) {
     for (const [
       methodName,
-      { http, summary, requestSchema, responseSchema, replacedBy, streams },
+      { http, summary, requestSchema, responseSchema, streams },
     ] of Object.entries(api?.methods ?? {})) {
       if (http === undefined) continue
       const [verb, path] = http.split(' ') as [string, string]
@@ -26,7 +26,6 @@ export function describeApi(modules: readonly Module[], version: string): object
         operationId: `${name}.${methodName}`,
         tags: [name],
         summary,
-        ...(replacedBy !== undefined && { deprecated: true }),
         ...describeRequest(verb, path, jsonSchemaOf(requestSchema), isClientApi),
         responses: {
           200: {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import * as v from 'valibot'
-import { createApp, defineSettings } from './index.ts'
+import { settingsOf, createApp, defineSettings } from './index.ts'
 
 const summary = 'A setting.'
 const shop = defineSettings('shop', {

@@ -78,8 +78,6 @@ export interface MethodOptions<Request, Response> {
   readonly applies?: string
   /** The maximum size of a request body in the HTTP API, in bytes. Default 65,536. */
   readonly maxBodyBytes?: number
-  /** Marks the method as deprecated, and names the method of the same contract that replaces it. */
-  readonly replacedBy?: string
 }
 
 /** The sides of a call that are streams of values instead of one value. */
@@ -108,7 +106,6 @@ export interface Method<Request, Response> {
   readonly applies?: string | undefined
   readonly maxBodyBytes?: number | undefined
   readonly role?: Role | undefined
-  readonly replacedBy?: string | undefined
   readonly streams?: Streams | undefined
   /** Undefined for a method whose values are sent as JSON. */
   readonly encoding?: MethodEncoding | undefined
@@ -190,7 +187,6 @@ const methodNames: OptionNames<MethodOptions<unknown, unknown>> = {
   http: true,
   applies: true,
   maxBodyBytes: true,
-  replacedBy: true,
   role: true,
 }
 
@@ -236,7 +232,6 @@ export function method<Request, Response>(
       ),
     }),
     role: options.role,
-    ...(options.replacedBy !== undefined && { replacedBy: options.replacedBy }),
   }
 }
 

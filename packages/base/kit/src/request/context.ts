@@ -60,11 +60,6 @@ export interface RequestContext {
   readonly deadlineMs?: number
   /** Small strings that travel with the request through all services. */
   readonly baggage?: Readonly<Record<string, string>>
-  /**
-   * A text that RPC calls pass on to their handlers. Settee's traces do not use it.
-   * @deprecated Use `span.traceId`, or `baggage` for a value of the application's own.
-   */
-  readonly traceId?: string
 }
 
 /**

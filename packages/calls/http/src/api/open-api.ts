@@ -33,7 +33,6 @@ export function describeOperations(operations: readonly Operation[], identity: I
       operationId,
       tags: [serviceName],
       ...(method.summary !== '' && { summary: method.summary }),
-      ...(method.replacedBy !== undefined && { deprecated: true }),
       ...(served.authenticate !== undefined && { security: [{ token: [] }] }),
       ...describeRequest(operation, request),
       responses: {

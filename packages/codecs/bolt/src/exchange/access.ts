@@ -31,8 +31,8 @@ export function isSameService(one: string, other: string): boolean {
 /**
  * Creates a check for work that joins a transaction, so that a refusal rolls the transaction back.
  * It asks the server about each resource at most every five seconds, and rejects only with
- * SETTEE_ACCESS_DENIED. It is for a coordinator of release 0.2.0; later ones check the right when
- * the branch registers. The server checks the work again after the commit.
+ * SETTEE_ACCESS_DENIED. The refusal thus reaches the call itself, whichever coordinator runs.
+ * The server checks the work again after the commit.
  *
  * @param ask makes a request without effect that needs the same right.
  */

@@ -10,7 +10,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { defineErrors, isSetteeError, SetteeError, type ErrorSpec } from '@settee/kit/internal'
+import { defineErrors, SetteeError, type ErrorSpec } from '@settee/kit/internal'
 import { struct, text, type Field } from '@settee/kit/internal/fields'
 import { ByteReader } from '@settee/wire/internal'
 import { codecId } from '../codec-id.ts'
@@ -128,11 +128,6 @@ export function defineProtocol<ExchangeMap extends Exchanges, Prefix extends str
         : error('REFUSED', message)
     },
   }
-}
-
-/** Whether the server has refused a call because its release does not have that exchange. */
-export function isUnknownRequest(error: unknown): boolean {
-  return isSetteeError(error) && error.details['isUnknownRequest'] === true
 }
 
 /**

@@ -176,6 +176,7 @@ class ClientConnection {
     if (isFirstRequest) return hello
     if (Object.hasOwn(exchanges, name)) return exchanges[name]!
     const message = `the request ${name} is unknown to this server`
+    // Clients of 0.4.0 read this detail.
     throw this.#server.protocol.error('REFUSED', message, { isUnknownRequest: true })
   }
 

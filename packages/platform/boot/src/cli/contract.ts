@@ -45,8 +45,6 @@ export interface ModuleCli<ApiMethods extends Methods = Methods> {
 export interface MethodCommand<Method extends AnyMethod = AnyMethod> {
   /** The verb. Default: the name of the method in kebab case. */
   readonly name?: string
-  /** Verbs of earlier releases, which keep working. */
-  readonly deprecatedNames?: readonly string[]
   /** Flags in addition to the fields of the request. */
   readonly options?: ConfigSchema
   readonly completeRequests?: CompleteRequests
