@@ -200,6 +200,7 @@ test('concurrent cancels without a try all succeed, and run nothing', async () =
     method: 'charge',
     key,
     caller: 'order',
+    from: 'shop',
   }
   const [link] = home.gateway.links.of('bank')
   const countSteps = async () => (await bank.pool.query('SELECT 1 FROM steps')).rowCount
@@ -243,7 +244,8 @@ test('only the transaction of a try can end it', async (t) => {
       await assert.rejects(link.request('tcc.endRenamed', asShop, 30_000), {
         code: 'SETTEE_GATEWAY_ACTION_MISPLACED',
       })
-      await link.request('tcc.end', Buffer.from(JSON.stringify(cancel)), 30_000)
+      const asMall = Buffer.from(JSON.stringify({ ...cancel, from: 'mall' }))
+      await link.request('tcc.end', asMall, 30_000)
     })
   })
   await untilEnded()
