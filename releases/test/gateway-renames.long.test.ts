@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { freePort } from '@settee/databases/free-port'
-import { TestSite, type FileFields } from '@settee/gateway/internal/testing'
+import { TestSite, type FileFields } from '@settee/test-support/gateway'
 import { startProvider, startSites } from '../src/gateway/sites.ts'
 import type { GatewayRecord, Site } from '../src/gateway/sites.ts'
 import { eventually } from '../src/processes.ts'

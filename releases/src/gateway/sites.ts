@@ -10,7 +10,7 @@
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { gatewayTcc, pendingActionDdl } from '@settee/gateway'
-import { startLinkedSites } from '@settee/gateway/internal/testing'
+import { startLinkedSites } from '@settee/test-support/gateway'
 import * as settee from 'settee'
 import {
   anyPorts,

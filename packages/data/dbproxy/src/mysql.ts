@@ -2,7 +2,7 @@
  * Presents several MySQL or MariaDB databases as one, in-process, through `mysql2`.
  *
  * ```ts
- * import { sharded } from '@settee/dbproxy/mysql'
+ * import { sharded } from 'settee/dbproxy/mysql'
  *
  * const pools = { s0: mysql.createPool(first), s1: mysql.createPool(second) }
  * await sharded({ rules, pools, tx }).execute('SELECT * FROM orders WHERE customer = ?', [7])
@@ -62,7 +62,7 @@ export function shardedDriver<Module extends Mysql2ModuleLike, Shard extends str
   options: EngineOptions<Mysql2PoolLike, Shard>,
 ): Module & { end(): Promise<void> } {
   if (!('createPoolPromise' in module)) {
-    throw badOption('shardedDriver() of @settee/dbproxy/mysql takes the module mysql2 (callbacks)')
+    throw badOption('shardedDriver() of settee/dbproxy/mysql takes the module mysql2 (callbacks)')
   }
   checkDriver(module, 'mysql2')
   const { engine, maxSize, end } = openEngine(options)

@@ -2,7 +2,7 @@
  * Presents several PostgreSQL databases as one, in-process, through `pg`.
  *
  * ```ts
- * import { sharded } from '@settee/dbproxy/postgres'
+ * import { sharded } from 'settee/dbproxy/postgres'
  *
  * const pool = sharded({ rules, pools: { s0: new pg.Pool(first), s1: new pg.Pool(second) }, tx })
  * await pool.query('SELECT * FROM orders WHERE customer = $1', [7])
@@ -69,7 +69,7 @@ export function shardedDriver<Module extends PgModuleLike, Shard extends string>
   options: EngineOptions<PgPool, Shard>,
 ): Module & { end(): Promise<void> } {
   if (!('Client' in module && 'Pool' in module)) {
-    throw badOption('shardedDriver() of @settee/dbproxy/postgres takes the module of pg')
+    throw badOption('shardedDriver() of settee/dbproxy/postgres takes the module of pg')
   }
   checkDriver(module, 'pg')
   const { engine, maxSize, end } = openEngine(options)

@@ -1,7 +1,7 @@
 /**
  * The code that the adapters of all drivers share. For Settee's own packages, not for applications.
  */
-export { answerLimitOf, limitAnswers, type AnswerLimit } from './answer-limit.ts'
+export { answerLimitOf, type AnswerLimit } from './answer-limit.ts'
 export { keepContext, override, runOutside, trackStatement } from './caller-context.ts'
 export { createStatementWatch } from './create-watch.ts'
 export { withoutRetry, type Conflict, type Outcome } from './lock-conflict.ts'

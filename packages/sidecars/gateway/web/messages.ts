@@ -21,7 +21,7 @@ export const gatewayMessages = defineMessages(
     'incident.exportedActionWithdrawn': `${by}报告：来自站点“{site}”${actions}，因为它已不再导出；请在“tcc”下重新列出，直到这些操作结束`,
     'incident.importedActionWithdrawn': `${by}报告：位于站点“{site}”${actions}，因为它已不再导出；请对方在“tcc”下重新列出，直到这些操作结束`,
     'incident.exportedActionMisplaced': `${by}报告：来自站点“{site}”${actions}，因为 try 使用的是另一站点的名称；若该站点曾用此名（见日志），请将其加入该条目的“formerNames”`,
-    'incident.importedActionMisplaced': `${by}报告：位于站点“{site}”${actions}，因为该站点不在配置文件中，或不接受本站点的原名；请列出该站点，或请对方升级网关或设置“formerNames”`,
+    'incident.importedActionMisplaced': `${by}报告：位于站点“{site}”${actions}，因为该站点不在配置文件中，或不接受本站点的原名；请列出该站点，或请对方设置“formerNames”`,
     'incident.gatewaySitesUnreadable': `${by}无法识别站点，新增或改名站点的主题和 TCC 操作正在等待：{reason}`,
     'incident.gatewaySiteUnknown': `${by}报告：站点“{site}”有未结束的 TCC 操作，但没有网关认识该站点；若它已改名，请在其条目中添加“id: {site}”`,
     'incident.gatewaySiteAmbiguous': `${by}报告：站点“{site}”的证书与原站点“{other}”不同，因此不会接手其未完成的工作；若是同一站点，请把 sites.{site}.id 设为“{other}”，否则设为“{id}”`,

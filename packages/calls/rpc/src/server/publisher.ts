@@ -61,7 +61,7 @@ export class Publisher {
 
   publish({ contract, methods }: ServedService): void {
     const { registry, application, identity, clock, weight, warmUpMs, tag } = this.#options
-    const { listener, zone = identity?.zone ?? '' } = this.#options
+    const { zone = identity?.zone ?? '' } = this.#options
     if (registry === undefined) return
     const parameters = new URLSearchParams({
       rpcVer: '51403',
@@ -77,10 +77,7 @@ export class Publisher {
       p: '1',
       v: '4.0',
       settee: '1',
-      // Another port may belong to a sidecar of an earlier release, which checks the proofs itself.
-      ...((this.#advertised?.port || listener.port) === listener.port && {
-        [expiringProofsParameter]: '2',
-      }),
+      [expiringProofsParameter]: '2',
       methods: encodeMethods(methods.keys()),
       ...(identity !== undefined && attributesOf(identity)),
     })

@@ -1,5 +1,5 @@
 /**
- * The DDL of the two tables that remain after a move. `@settee/at/orm` also defines them for ORMs.
+ * The DDL of the two tables that remain after a move. `settee/at/orm` also defines them for ORMs.
  */
 
 /** @param options the dialect's table options, which follow the column list. */

@@ -52,5 +52,5 @@ export {
   type StatementResult,
   type StatementText,
 } from './session.ts'
-export { defaultQuoting, textLiteral, writeLiteral, writeValues } from './sql-literals.ts'
+export { textLiteral } from './sql-literals.ts'
 export type { InternalStatement } from './session.ts'

@@ -69,7 +69,7 @@ export class FailingActions {
       Withdrawn: `it is not exported; ${isIncoming ? 'list' : 'ask that site to list'} it under "tcc" again until they have ended`,
       Misplaced: isIncoming
         ? 'it was tried under the name of another site; if this site had that name, which the log shows, add it to "formerNames" in its entry'
-        : 'its site is not in the file, or does not accept a former name of this site; list that site, or ask it to upgrade its gateways or to set "formerNames"',
+        : 'its site is not in the file, or does not accept a former name of this site; list that site, or ask it to set "formerNames"',
       Failing: `it fails with ${code}; check ${isIncoming ? 'its provider' : 'the link and that site'}`,
     }[causeOf(code)]
     return {

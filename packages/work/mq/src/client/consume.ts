@@ -85,7 +85,7 @@ const subscriptionsKey = Symbol('subscriptions')
 
 /**
  * Consumes a topic from the time the application has fully started until it stops. Each message is
- * handled at least once; with a barrier of `@settee/tx`, its database work takes effect exactly
+ * handled at least once; with a barrier of `settee/tx`, its database work takes effect exactly
  * once. If the handler throws, the message is retried, and becomes a dead letter after the last
  * attempt. A message whose body does not match the topic's format or schema becomes a dead letter
  * immediately.

@@ -3,9 +3,8 @@
  * retries. A member of a clustering group reads the same subscription as consumers of the other
  * protocols. A broadcast consumer only reads the topic, and leaves nothing in the queue.
  */
-import { parseFilter } from '@settee/mq/internal/broker'
 import { firstOffsetOf, hasKeptOffsets, MessageCache } from '@settee/mq/internal/broker'
-import { siteGroupPrefix, toCommit } from '@settee/mq/internal/broker'
+import { parseFilter, siteGroupPrefix, toCommit } from '@settee/mq/internal/broker'
 import type { Broker, Subscription, Topic } from '@settee/mq/internal/broker'
 import { badOption } from '@settee/mq/internal/protocol'
 import { defaultDelayLevels, parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
