@@ -59,7 +59,7 @@ const reasons: Record<string, (divergence: Divergence) => boolean> = {
       /^_statemachine_error/,
     ),
   'it compensates up to a step without compensation': ({ play, theirs }) =>
-    theirs.calls.length === 0 && /has no compensation/.test(play.decision.problem?.sentence ?? ''),
+    theirs.calls.length === 0 && /has no compensation/.test(play.decision.problem?.message ?? ''),
   'a caught exception does not affect the next step': ({ play, ours, theirs, before }) =>
     ours.calls.length === 0 &&
     isSame(theirs.calls, before?.calls.slice(-1)) &&

@@ -170,7 +170,7 @@ it('a dead saga can be resumed, and unreadable data is reported as such', async 
         entries,
         seen: 0,
         wakeAt: never,
-        trouble: '{}',
+        problemJson: '{}',
       }
     }),
   )

@@ -75,7 +75,7 @@ describe('a repeated step', () => {
       failAtSecond(page, step)
       await tx.run({ name: 'pay', isOrderFixed: true }, async () => paid.push(page))
     })
-    assert.match((await fixture.problemOf(workflow)).sentence, /give each tx\.run a key/)
+    assert.match((await fixture.problemOf(workflow)).message, /give each tx\.run a key/)
     assert.deepEqual(paid, [0])
   })
 
@@ -90,6 +90,6 @@ describe('a repeated step', () => {
     )
     await fixture.advanceUntil(() => pages.length >= 4)
     assert.deepEqual(pages.slice(0, 4), [0, 1, 0, 1])
-    assert.match((await fixture.problemOf(workflow)).sentence, /passes one barrier twice/)
+    assert.match((await fixture.problemOf(workflow)).message, /passes one barrier twice/)
   })
 })

@@ -110,15 +110,15 @@ describe('a workflow', () => {
     const { signal } = fixture.client
     await fixture.start(t, workflow, { input: '40' as never })
     await signal(workflow, id, unchecked, true)
-    assert.match((await fixture.problemOf(workflow)).sentence, /event "amount" is invalid/)
+    assert.match((await fixture.problemOf(workflow)).message, /event "amount" is invalid/)
     assert.match((await fixture.act(workflow, { event: 'amount', value: [] }))!, /is invalid/)
     assert.equal(await fixture.act(workflow, { order: 'dismiss' }), undefined)
     await signal(workflow, id, item, 1)
     await signal(workflow, id, workflowEvent('spare', { mayBeUnused: true }), undefined)
     await signal(workflow, id, unchecked, '2')
     assert.equal(await fixture.result(workflow), 42)
-    const { hasEnded, sentence } = await fixture.problemOf(workflow)
-    assert.match(`${hasEnded} ${sentence}`, /^true no step will handle the event "item";/)
+    const { hasEnded, message } = await fixture.problemOf(workflow)
+    assert.match(`${hasEnded} ${message}`, /^true no step will handle the event "item";/)
   })
 
   it('starts and signals other workflows, and gets their errors', async (t) => {
@@ -254,7 +254,7 @@ describe('a failure of a workflow', () => {
     assert.equal(await fixture.act(workflow, { order: 'cancel', key: 'wire#1' }), undefined)
     assert.equal(await fixture.ending(workflow), 'cancelled: ')
     await fixture.client.start(workflow, true, { id: 'raced' })
-    await until(async () => (await fixture.firingOf(workflow, 'raced')).memory!.trouble)
+    await until(async () => (await fixture.firingOf(workflow, 'raced')).memory!.problemJson)
     assert.deepEqual(did, ['hold', 'undo hold hold', 'hold'])
     latch.fail(refuse('declined'))
     assert.equal(await fixture.ending(workflow, 'raced'), 'compensated: no')

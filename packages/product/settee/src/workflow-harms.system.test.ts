@@ -30,9 +30,9 @@ describe('harms of replay', () => {
     await stopOld()
     const stopNew = await fixture.deploy(t, [define('refund')])
     await fixture.client.signal(workflow, id, go, undefined)
-    const { kind, key, sentence } = await fixture.problemOf(workflow)
+    const { kind, key, message } = await fixture.problemOf(workflow)
     assert.deepEqual([kind, key, ran], ['mismatch', 'charge#1', ['charge']])
-    assert.match(sentence, /has "charge#1" where the code begins "refund#1"/)
+    assert.match(message, /has "charge#1" where the code begins "refund#1"/)
     await stopNew()
     await fixture.deploy(t, [workflow])
     await fixture.result(workflow)
@@ -148,9 +148,9 @@ describe('harms of replay', () => {
       })
     const workflow = define(false)
     const stop = await fixture.start(t, workflow)
-    const { kind, sentence } = await fixture.problemOf(workflow)
+    const { kind, message } = await fixture.problemOf(workflow)
     assert.equal(kind, 'bug')
-    assert.match(sentence, /message is not a function/)
+    assert.match(message, /message is not a function/)
     await stop()
     await fixture.deploy(t, [define(true)])
     assert.equal(await fixture.result(workflow), 'down 3')
@@ -162,7 +162,7 @@ describe('harms of replay', () => {
       const name = `newer-${entry.length}`
       const workflow = defineWorkflow(name, fail(new Error('the function ran')))
       const newerWorker = schedule<unknown>(`workflow:${name}@1`, {}, (run) => {
-        const checkpoint = { from: 0, entries: [entry], seen: 0, wakeAt: never, trouble: '' }
+        const checkpoint = { from: 0, entries: [entry], seen: 0, wakeAt: never, problemJson: '' }
         HandledRun.attemptOf(run).checkpoint = checkpoint
       })
       const stop = await fixture.deploy(t, [newerWorker])
@@ -279,7 +279,7 @@ describe('harms of size', () => {
       await fixture.act(workflow, { order: 'skip', key, value: key })
     }
     await until(async () =>
-      /limit of 20 operations/.test((await fixture.problemOf(workflow)).sentence),
+      /limit of 20 operations/.test((await fixture.problemOf(workflow)).message),
     )
     assert.equal(did.length, 1)
     await fixture.act(workflow, { order: 'cancel', value: 'too long' })
@@ -376,7 +376,7 @@ describe('harms of endings', () => {
       return branch.catch(messageOf)
     })
     await fixture.start(t, workflow)
-    const nested = (await fixture.problemOf(workflow)).sentence
+    const nested = (await fixture.problemOf(workflow)).message
     await fixture.act(workflow, { order: 'skip', key: 'outer#1' })
     const hasEntry = async (is: string, key?: string) =>
       (await fixture.entriesOf(workflow)).some((one) => one.is === is && one.key === key)
@@ -397,7 +397,7 @@ describe('harms of endings', () => {
       await Promise.all([later, flow.step('pay', fail('ran'))])
     })
     await fixture.start(t, workflow)
-    assert.match((await fixture.problemOf(workflow)).sentence, /does not come from `flow`/)
+    assert.match((await fixture.problemOf(workflow)).message, /does not come from `flow`/)
     assert.deepEqual(
       (await fixture.entriesOf(workflow)).map(({ is }) => is),
       ['start'],

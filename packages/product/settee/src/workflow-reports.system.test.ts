@@ -33,9 +33,9 @@ for (const [name, branch] of Object.entries(strayBranches)) {
       })
     const workflow = define(branch)
     const stop = await fixture.start(t, workflow)
-    const { kind, sentence } = await fixture.problemOf(workflow)
+    const { kind, message } = await fixture.problemOf(workflow)
     assert.equal(kind, 'bug')
-    assert.match(sentence, /does not await was rejected.*oops/)
+    assert.match(message, /does not await was rejected.*oops/)
     if (name !== 'after-a-step') return
     await stop()
     await fixture.client.signal(workflow, id, go, undefined)
@@ -63,7 +63,7 @@ it('a branch may throw if it is awaited, and a refusal may be awaited later but 
   await fixture.start(t, workflow, { input: false })
   await fixture.client.start(workflow, true, { id: 'awaited' })
   assert.equal(await fixture.result(workflow, 'awaited'), 'over the limit')
-  assert.match((await fixture.problemOf(workflow)).sentence, /does not await.*over the limit/)
+  assert.match((await fixture.problemOf(workflow)).message, /does not await.*over the limit/)
 })
 
 it('a request outside a step that fails later does not end the process', async (t) => {

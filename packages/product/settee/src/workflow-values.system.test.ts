@@ -25,7 +25,7 @@ describe('a value of 4 MiB', () => {
       return tooLarge
     })
     await fixture.start(t, workflow)
-    assert.match((await fixture.problemOf(workflow)).sentence, /the result .* limit of 4 MiB/)
+    assert.match((await fixture.problemOf(workflow)).message, /the result .* limit of 4 MiB/)
   })
 })
 

@@ -13,7 +13,7 @@ export async function listWakeTimes(controlPlane: AppContext): Promise<number[]>
   const pages = await Promise.all(jobs.map((job) => openWork.page(job, { limit: Infinity })))
   return pages
     .flat()
-    .filter(({ trouble, phase }) => continuesByItself(trouble) && phase !== 'dead')
+    .filter(({ problemJson, phase }) => continuesByItself(problemJson) && phase !== 'dead')
     .map(({ phase, wakeAt }) => (phase === 'deferred' ? wakeAt : 0))
 }
 

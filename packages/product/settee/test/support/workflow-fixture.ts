@@ -5,6 +5,7 @@ import { after, before, type TestContext } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { writeValue } from '@settee/bolt/internal'
 import type { AppContext, Module } from '@settee/boot'
+import { decodeProblem } from '@settee/durable/internal/core'
 import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
 import { longHistoryOf } from '@settee/scheduler/internal/long-history'
 import { schedulerOf } from '@settee/scheduler/internal/module'
@@ -18,7 +19,7 @@ export const day = 86_400_000
 /** The id of each workflow that a test starts with {@link WorkflowFixture.start}. */
 export const id = 'w'
 
-type Problem = Record<'key' | 'kind' | 'sentence', string> & { hasEnded?: true }
+type Problem = Record<'key' | 'kind' | 'message', string> & { hasEnded?: true }
 type StoredEntry = { is: string; key?: string; status?: string; refusal?: string }
 
 const jobOf = ({ name, version }: Workflow): string => `workflow:${name}@${version}`
@@ -121,8 +122,8 @@ export class WorkflowFixture {
   }
 
   async problemOf(workflow: Workflow): Promise<Problem> {
-    const read = async () => (await this.firingOf(workflow)).memory!.trouble
-    return JSON.parse(await this.advanceUntil(read)) as Problem
+    const read = async () => (await this.firingOf(workflow)).memory!.problemJson
+    return decodeProblem(await this.advanceUntil(read)) as Problem
   }
 
   /** Sends an operator's action, and returns the reason if the workflow refuses it. */

@@ -57,7 +57,7 @@ export class Activities {
       key,
       kind: 'step',
       cause: `${actionOf(oldest[0]).name!.slice(0, 100)} Overdue`,
-      sentence: `activity "${key}" has not ended for an hour; if it hangs, retry or skip it`,
+      message: `activity "${key}" has not ended for an hour; if it hangs, retry or skip it`,
     }
   }
 
@@ -140,7 +140,7 @@ function describeBlocked(operation: Operation): Problem {
   return {
     key,
     kind: 'step',
-    sentence: `activity "${key}" waits, because ${error}`,
+    message: `activity "${key}" waits, because ${error}`,
     cause: `${actionOf(operation).name!.slice(0, 100)} ${cause}`,
     ...(incident === 'mistake' && { awaitsNewCode: true }),
   }

@@ -6,7 +6,7 @@ import type { Instance } from './instance.ts'
 import type { Action, TurnResponse } from './messages.ts'
 import { isTooLarge, maxValueBytes } from './stored.ts'
 
-export type Stall = Pick<Problem, 'sentence' | 'cause' | 'stack'>
+export type Stall = Pick<Problem, 'message' | 'cause' | 'stack'>
 
 /** The types of the SDKs' own errors. Java prefixes the package. Go has no types for these. */
 const mismatchType =
@@ -41,7 +41,7 @@ export function findStall(
 
 /** @param message has no ids, so it also serves as the cause. */
 export function stallOf(message: string): Stall {
-  return { sentence: message, cause: message }
+  return { message, cause: message }
 }
 
 function findMismatch({ lacksVersion, completion }: Action): Stall | undefined {
@@ -52,7 +52,7 @@ function findMismatch({ lacksVersion, completion }: Action): Stall | undefined {
   const failure = completion?.failure
   if (failure === undefined || !mismatchType.test(failure.type)) return undefined
   return {
-    sentence: `the code does not fit this workflow; deploy code that does: ${failure.message.slice(0, maxTextLength)}`,
+    message: `the code does not fit this workflow; deploy code that does: ${failure.message.slice(0, maxTextLength)}`,
     cause: failure.type.slice(-100),
     stack: failure.stack?.slice(0, 2 * maxTextLength),
   }
@@ -83,7 +83,7 @@ function findConflict(instance: Instance, action: Action): Stall | undefined {
   if (isEndlessWait(timer) || isEndlessWait(stored.timer)) return undefined
   if (stored.name === (task ?? child ?? event ?? detached)?.name) return undefined
   return {
-    sentence: `the code has begun another operation in the place of "${open.key}"; deploy code that fits this workflow`,
+    message: `the code has begun another operation in the place of "${open.key}"; deploy code that fits this workflow`,
     cause: 'ActionConflict',
   }
 }

@@ -30,7 +30,7 @@ export function findFinalReport(instance: Instance): Report | undefined {
       kind: 'leftEffect',
       key: operation.key,
       cause: causeOf(start.name, actionOf(operation).name),
-      sentence: `the workflow has ended without the result of "${operation.key}", which may have taken effect`,
+      message: `the workflow has ended without the result of "${operation.key}", which may have taken effect`,
     }
   )
 }
@@ -59,7 +59,7 @@ function reportFailure({ start, history, signals }: Instance): Report {
     kind: 'failed',
     key,
     cause: causeOf(start.name, ...origin, type),
-    sentence: reason || causeOf(type),
+    message: reason || causeOf(type),
   }
 }
 
@@ -69,7 +69,7 @@ function reportUnread({ start, signals }: Instance, operation: Operation): Repor
     kind: 'unreadError',
     key: operation.key,
     cause: causeOf(start.name, actionOf(operation).name, type),
-    sentence: `"${operation.key}" has failed, and the code has not reacted to it: ${message.slice(0, maxMessageLength)}`,
+    message: `"${operation.key}" has failed, and the code has not reacted to it: ${message.slice(0, maxMessageLength)}`,
   }
 }
 

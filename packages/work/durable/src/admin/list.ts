@@ -283,7 +283,7 @@ function matches({ job, key, scheduledAt, trace }: Row | Firing, query: ListQuer
 }
 
 function matchesUnended(row: Row, query: ListQuery): boolean {
-  const isWaiting = row.phase === 'deferred' && row.trouble === ''
+  const isWaiting = row.phase === 'deferred' && row.problemJson === ''
   return (query.only !== 'waiting' || isWaiting) && matches(row, query)
 }
 

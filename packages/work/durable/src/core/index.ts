@@ -3,7 +3,15 @@ export { badOption, maxErrorLength, stepErrors } from '../errors.ts'
 export { buildCancellation, isCancellation } from './cancellation.ts'
 export { causeOf, isErrorCode, stackOf } from './error-origin.ts'
 export { mayHaveFix, withProcessStart } from './newer-process.ts'
-export { encodeProblem, problemWithFormat, type Problem, type Report } from './problem.ts'
+export {
+  decodeProblem,
+  encodeProblem,
+  fromStoredForm,
+  problemWithFormat,
+  toStoredForm,
+  type Problem,
+  type Report,
+} from './problem.ts'
 export { unwrapRetryAfter } from './retry-after.ts'
 export type { CallResult, StepEnding } from './step-ending.ts'
 export { classifyByPolicy, holdStep, retryPolicy } from './step-failure.ts'

@@ -2,13 +2,12 @@
 import { isSetteeError } from '@settee/kit/internal'
 
 /**
- * A problem that needs an operator. It is stored as JSON in a checkpoint, so the field names must
- * not change.
+ * A problem that needs an operator. It is stored as JSON in a checkpoint, so the stored names must
+ * not change; see {@link toStoredForm}.
  */
 export interface Problem {
   readonly key: string
-  /** The message. @format */
-  readonly sentence: string
+  readonly message: string
   /** Absent for a saga. `mismatch`: the code does not fit the history. `bug`: it has thrown or is stuck. */
   readonly kind?:
     | 'mismatch'
@@ -46,16 +45,34 @@ export interface Report {
   readonly key: string
   /** Like {@link Problem.cause}. */
   readonly cause: string
-  /** The message. @format */
-  readonly sentence: string
+  readonly message: string
 }
 
 export function encodeProblem(problem: Problem | undefined): string {
-  return problem === undefined ? '' : JSON.stringify(problem)
+  return problem === undefined ? '' : JSON.stringify(toStoredForm(problem))
+}
+
+/** Throws if the text is no JSON object. */
+export function decodeProblem(json: string): Problem {
+  return fromStoredForm(JSON.parse(json) as object) as Problem
+}
+
+/** The field `message` of a problem or report is stored as `sentence`. @format */
+export function toStoredForm(value: Problem | Report): object {
+  return renameField(value, 'message', 'sentence')
+}
+
+export function fromStoredForm(stored: object): object {
+  return renameField(stored, 'sentence', 'message')
+}
+
+function renameField(fields: object, from: string, to: string): object {
+  const entries = Object.entries(fields) as [string, unknown][]
+  return Object.fromEntries(entries.map(([name, value]) => [name === from ? to : name, value]))
 }
 
 /** For a history that a newer release has written. Rethrows any other error. */
 export function problemWithFormat(error: unknown): Problem {
   if (!isSetteeError(error, 'SETTEE_FORMAT_NEWER')) throw error
-  return { key: '', kind: 'format', sentence: error.message }
+  return { key: '', kind: 'format', message: error.message }
 }

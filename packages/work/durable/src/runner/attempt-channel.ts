@@ -95,7 +95,7 @@ export class AttemptChannel {
     return (this.#attributes ??= new AttributeWriter(this.attempt.start.trace, async (update) => {
       // An empty checkpoint turns an eager start into an ordinary one, whose attempt has a token.
       if (this.isAhead)
-        await this.propose({ from: 0, entries: [], seen: 0, wakeAt: 0, trouble: '' })
+        await this.propose({ from: 0, entries: [], seen: 0, wakeAt: 0, problemJson: '' })
       await this.request(async (token) =>
         (await this.link.setAttributes({ ...update, token })) ? {} : undefined,
       )

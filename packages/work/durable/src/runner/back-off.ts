@@ -38,7 +38,7 @@ export function awaitNewCode<One extends Checkpoint>(
   return {
     ...checkpoint,
     wakeAt: Math.min(checkpoint.wakeAt, channel.now + pauseMs),
-    trouble: encodeProblem({ ...problem, awaitsNewCode: true }),
+    problemJson: encodeProblem({ ...problem, awaitsNewCode: true }),
   }
 }
 

@@ -71,7 +71,7 @@ export class HistoryStore implements Store {
     for (;;) {
       const message = await this.append(unsaved.nextBatch())
       if (message === undefined) return unsaved.confirmBatch()
-      await this.append(emptyBatch, { key: '', kind: 'full', sentence: message })
+      await this.append(emptyBatch, { key: '', kind: 'full', message })
       await sleep(fullPauseMs, this.#channel.clock)
     }
   }
@@ -86,7 +86,7 @@ export class HistoryStore implements Store {
       this.#history.addSignals(
         await this.#channel.append(checkpoint, this.#source.calls.endTimedOut),
       )
-      this.#savedProblem = checkpoint.trouble
+      this.#savedProblem = checkpoint.problemJson
       return undefined
     } catch (error) {
       if (isSetteeError(error, 'SETTEE_JOB_TOO_LARGE')) return error.message
@@ -102,7 +102,7 @@ export class HistoryStore implements Store {
       effects: batch.effects,
       seen: this.seenCount,
       wakeAt: 0,
-      trouble: encodeProblem(problem),
+      problemJson: encodeProblem(problem),
       summary: unsaved.isLastBatch ? this.#source.summarize() : undefined,
       // The end of a workflow frees its memory, so its result must not wait for others to end.
       usesReserve: !batch.needsRoom || this.#source.isEnding,
@@ -114,6 +114,6 @@ export class HistoryStore implements Store {
 /** Returns the checkpoint for a history that a newer release has written. Rethrows any other error. */
 export function suspendUnreadable(channel: HistoryChannel, error: unknown): LongCheckpoint {
   const { entryCount: from, signalCount: seen } = channel.attempt.start.history!
-  const checkpoint = { from, entries: [], seen, wakeAt: never, trouble: '' }
+  const checkpoint = { from, entries: [], seen, wakeAt: never, problemJson: '' }
   return awaitNewCode(channel, checkpoint, problemWithFormat(error))
 }

@@ -129,7 +129,7 @@ export class Monitor {
         kind: this.kind.incidentKindOf(oldest),
         count: firings.length,
         id: oneLine(oldest.key),
-        reason: problemOf(oldest)!.sentence,
+        reason: problemOf(oldest)!.message,
         page: pageOf(this.kind, oldest),
       })
       yield { ...finding, id: finding.id + suffixOf(oldest) }

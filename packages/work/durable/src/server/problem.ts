@@ -1,7 +1,7 @@
 /** Reads the problem that a worker has reported for a saga or workflow. */
 import { hideSecretsOf, oneLine } from '@settee/kit/internal'
 import type { Firing } from '@settee/scheduler/internal/module'
-import type { Problem } from '../core/problem.ts'
+import { decodeProblem, type Problem } from '../core/problem.ts'
 
 const maxMessageLength = 1000
 
@@ -23,23 +23,23 @@ export function isDismissible(firing: Firing): boolean {
 export function problemOf(firing: Firing): Problem | undefined {
   const { phase, runs } = firing
   const problem =
-    phase === 'dead' ? { key: '', sentence: runs[0]?.reason ?? '' } : reportedProblemOf(firing)
-  return problem && { ...problem, sentence: sanitize(problem.sentence) }
+    phase === 'dead' ? { key: '', message: runs[0]?.reason ?? '' } : reportedProblemOf(firing)
+  return problem && { ...problem, message: sanitize(problem.message) }
 }
 
 /** Returns the problem of the last checkpoint. Its message may contain secrets. */
 export function reportedProblemOf({ memory, phase }: Firing): Problem | undefined {
   // The last checkpoint of a firing that has ended may carry a report, which blocks nothing.
-  if (memory!.trouble === '' || phase === 'succeeded') return undefined
+  if (memory!.problemJson === '' || phase === 'succeeded') return undefined
   try {
-    const problem = JSON.parse(memory!.trouble) as Problem
+    const problem = decodeProblem(memory!.problemJson)
     return {
       ...problem,
       key: problem.key.toWellFormed(),
-      sentence: problem.sentence.toWellFormed(),
+      message: problem.message.toWellFormed(),
     }
   } catch {
-    return { key: '', sentence: unreadable }
+    return { key: '', message: unreadable }
   }
 }
 

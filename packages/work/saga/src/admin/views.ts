@@ -40,7 +40,7 @@ function summarize(firing: Firing): SagaView {
   if (isOver(firing)) {
     const why = messageCatalog.format('saga.endedWithProblem', {
       verdict: outcomeOf(firing).status,
-      error: problemOf(firing)!.sentence,
+      error: problemOf(firing)!.message,
     })
     return { ...baseView, status: 'troubled', why, endedAt: null, waits: [] }
   }
@@ -48,7 +48,7 @@ function summarize(firing: Firing): SagaView {
   return {
     ...baseView,
     status: statusOf(firing, sagaLog),
-    why: problemOf(firing)?.sentence ?? (sagaLog ? sanitize(sagaLog.turn?.why ?? '') : unreadable),
+    why: problemOf(firing)?.message ?? (sagaLog ? sanitize(sagaLog.turn?.why ?? '') : unreadable),
     endedAt: null,
     waits:
       sagaLog && firing.phase !== 'dead' ? waitsOf(firing, sagaLog).take(maxWaits).toArray() : [],
@@ -118,7 +118,7 @@ export function sagaLogOf({ memory }: Firing): SagaLog | undefined {
 function statusOf({ phase, stop, memory, runs }: Firing, sagaLog?: SagaLog): SagaView['status'] {
   if (stop !== '') return 'abandoned'
   if (phase === 'dead') return phase
-  if (memory!.trouble !== '') return 'troubled'
+  if (memory!.problemJson !== '') return 'troubled'
   if (sagaLog === undefined) return 'unreadable'
   if (phase !== 'deferred' && runs[0]?.phase !== 'leased') return 'queued'
   if (sagaLog.turn?.to === 'compensate' || [...sagaLog.slots.keys()].at(-1)?.endsWith(undoSuffix))

@@ -138,7 +138,7 @@ it('a problem stays reported while its step is retried', async () => {
   const { api, pass } = runnerOf(saga)
   await pass(50_000)
   const counts = api.saved.map(
-    ({ trouble: problem }) => /failed (\d) times/.exec(problem)?.[1] ?? '-',
+    ({ problemJson: problem }) => /failed (\d) times/.exec(problem)?.[1] ?? '-',
   )
   assert.match(counts.join(''), /^-+5+6+$/)
 })
@@ -164,7 +164,7 @@ it('a step whose result is too large to store waits for new code', async () => {
   const { ended } = runnerOf(
     defineSaga('it').step('a', { run: () => 'é'.repeat(30_000), compensate() {} }),
   )
-  assert.match((await ended).trouble, /cannot be stored: it exceeds 60000 bytes.*awaitsNewCode/)
+  assert.match((await ended).problemJson, /cannot be stored: it exceeds 60000 bytes.*awaitsNewCode/)
 })
 
 it('a retriable step whose result cannot be stored waits for a fix', async () => {
@@ -172,7 +172,7 @@ it('a retriable step whose result cannot be stored waits for a fix', async () =>
     defineSaga('it').step('mail', { kind: 'retriable', run: () => () => {} }),
   )
   assert.match(
-    (await ended).trouble,
+    (await ended).problemJson,
     /for a fix of the code or the deployment: the result of the step cannot be stored/,
   )
 })
@@ -187,7 +187,7 @@ it('concurrent results that fill the saga log leave room for their compensations
   const full = saga.parallel('p', ...branches)
   const first = runnerOf(full)
   const last = await first.ended
-  assert.match(last.trouble, /the saga log is full/)
+  assert.match(last.problemJson, /the saga log is full/)
   const entries = [...first.api.saved, last].flatMap((one) => one.entries)
   const { ended } = runnerOf(full, undefined, entries, 0, [
     { at: 0, text: '{"order":"compensate"}' },
@@ -228,7 +228,7 @@ it('a saga with an entry of a newer release runs no step, and waits with the rea
     ['#settee-v2 more', /format version 2/],
     [writeValue({ is: 'later', at: 0 })!, /the kind \\"later/],
   ] as const) {
-    const { entries, trouble: problem, wakeAt } = await runnerOf(saga, undefined, [entry]).ended
+    const { entries, problemJson: problem, wakeAt } = await runnerOf(saga, undefined, [entry]).ended
     assert.deepEqual([entries, wakeAt], [[], 5000])
     assert.match(problem, reason)
   }
@@ -277,7 +277,7 @@ async function callsAfter(
   const entries: string[] = []
   for (let nowMs = 0; ;) {
     const { api, ended } = runnerOf(saga, undefined, [...entries], nowMs)
-    const { entries: last, wakeAt, trouble: problem } = await ended
+    const { entries: last, wakeAt, problemJson: problem } = await ended
     entries.push(...api.saved.flatMap((one) => one.entries), ...last)
     if (problem !== '') calls.push(wakeAt === 0 ? 'report' : 'incident')
     if (problem !== '' || wakeAt === 0) return calls.join(' ')
@@ -344,7 +344,7 @@ it('endless retries wait for an operator before they fill the log', async () => 
     const { api, ended } = runnerOf(parallel, undefined, [...entries], round * 2 * hourMs)
     const last = await ended
     entries.push(...[...api.saved, last].flatMap((one) => one.entries))
-    problem = last.trouble
+    problem = last.problemJson
   }
   assert.match(problem, /will not be retried automatically/)
   assert.ok(entries.join().length < 2 ** 19 && !entries.join().includes('!undo'))
@@ -359,6 +359,6 @@ it('a state machine waits after a mistake, unless a Catch rule names it', async 
     const { ended } = runnerOf(stateMachine(machine, { timeoutMs: 2 * hourMs }), {
       services: { bank },
     })
-    assert.equal((await ended).trouble.includes('awaitsNewCode'), name.startsWith('java'))
+    assert.equal((await ended).problemJson.includes('awaitsNewCode'), name.startsWith('java'))
   }
 })

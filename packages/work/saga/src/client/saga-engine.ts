@@ -1,6 +1,7 @@
 /** The decisions of a saga, for the run loop. core/engine.ts makes them from the graph and the log. */
 import { readValue, writeValue } from '@settee/bolt/internal'
 import {
+  toStoredForm,
   classifyFailure,
   decideUnrecorded,
   problemWithFormat,
@@ -76,7 +77,13 @@ export async function runSaga(
       ? await runEngine(new SagaEngine(options, channel, loaded, input), channel)
       : awaitNewCode(
           channel,
-          { from: entries.length, entries: [], seen: signals.length, wakeAt: never, trouble: '' },
+          {
+            from: entries.length,
+            entries: [],
+            seen: signals.length,
+            wakeAt: never,
+            problemJson: '',
+          },
           loaded,
         )
 }
@@ -89,10 +96,10 @@ function loadLog(graph: Graph, entries: readonly string[]): SagaLog | Problem {
     if (start?.is !== 'start' || start.shape === shapeOf(graph)) return sagaLog
     return {
       key: '',
-      sentence: messageCatalog.format('saga.stepsChanged', { version: graph.version }),
+      message: messageCatalog.format('saga.stepsChanged', { version: graph.version }),
     }
   } catch (error) {
-    return { key: '', sentence: problemWithFormat(error).sentence }
+    return { key: '', message: problemWithFormat(error).message }
   }
 }
 
@@ -196,8 +203,11 @@ class SagaEngine implements Engine {
    */
   #finish(problem: Problem | undefined): Checkpoint {
     if (problem?.events === undefined) return this.store.buildCheckpoint(0, problem)
-    this.#channel.log('warn', `the saga has ended, but ${problem.sentence}`)
-    return { ...this.store.buildCheckpoint(never, undefined), trouble: endedProblem(problem) }
+    this.#channel.log('warn', `the saga has ended, but ${problem.message}`)
+    return {
+      ...this.store.buildCheckpoint(never, undefined),
+      problemJson: endedProblem(toStoredForm(problem)),
+    }
   }
 
   readonly #addSignals = (storedSignals: readonly StoredSignal[]): void => {

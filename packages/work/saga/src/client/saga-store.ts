@@ -71,7 +71,7 @@ export class SagaStore implements Store {
     channel.attempt.eager?.savedEntries.push(...checkpoint.entries)
     this.#savedCount += checkpoint.entries.length
     this.savedLength += lengthOfEntries(checkpoint.entries)
-    this.#savedProblem = checkpoint.trouble
+    this.#savedProblem = checkpoint.problemJson
     this.notes.onSaved(this.#savedCount)
     this.seenCount += signals.length
     onSignals(signals)
@@ -93,7 +93,7 @@ export class SagaStore implements Store {
       entries,
       seen: this.seenCount,
       wakeAt,
-      trouble: encodeProblem(problem),
+      problemJson: encodeProblem(problem),
     }
   }
 

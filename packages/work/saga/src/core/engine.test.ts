@@ -96,7 +96,7 @@ class Scenario {
       ? this.sagaLog.entries
           .filter((one) => one.is === 'finish')
           .flatMap(({ verdict, why }) => [verdict, why])
-      : [...this.calls.keys(), wakeAt < Infinity && `at ${wakeAt}`, problem?.sentence]
+      : [...this.calls.keys(), wakeAt < Infinity && `at ${wakeAt}`, problem?.message]
     assert.equal(parts.filter(Boolean).join(' | '), wanted)
     return this
   }
@@ -135,7 +135,7 @@ it('a step that must succeed is retried with backoff, reported from the fifth fa
       attempts: count,
       error: 'doubt',
     })
-    assert.deepEqual(problem, count < 5 ? undefined : { key: 'hold!undo', sentence: message })
+    assert.deepEqual(problem, count < 5 ? undefined : { key: 'hold!undo', message })
     pauses.push(wakeAt - scenario.now)
     scenario.at(wakeAt)
   }

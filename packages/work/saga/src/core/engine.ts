@@ -140,7 +140,7 @@ function determineFinalStatus(pass: Pass, walk: Walk): Verdict | undefined {
   if (failures.length === 0) {
     pass.problem ??= {
       key: '',
-      sentence: messageCatalog.format('saga.nothingToRetry', {
+      message: messageCatalog.format('saga.nothingToRetry', {
         error: walk.error ?? 'a step has not succeeded',
       }),
     }

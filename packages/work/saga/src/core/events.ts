@@ -73,7 +73,7 @@ export function unusedEventsProblem(engineInput: EngineInput): Problem | undefin
       .map((name) => `"${name}"`)
       .join(', '),
   })
-  return { key: '', sentence: message, events }
+  return { key: '', message, events }
 }
 
 /**

@@ -160,7 +160,7 @@ export class Pass {
     const values = { key, attempts, error }
     this.problem = {
       key,
-      sentence: messageCatalog.format(isMistake ? 'saga.stepMistake' : code, values),
+      message: messageCatalog.format(isMistake ? 'saga.stepMistake' : code, values),
       ...(cause !== undefined && { cause }),
       ...(stack !== undefined && { stack }),
       ...(isMistake && { awaitsNewCode: true }),

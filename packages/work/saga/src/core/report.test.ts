@@ -15,12 +15,12 @@ it('the last step with an unknown outcome is reported, with one cause for all it
   const key = 'all[1]/pay#2'
   assert.deepEqual(
     reportOf([...attempt('hold'), ...attempt(key), ...attempt('hold!undo'), finish()]),
-    { kind: 'failed', key, cause: 'all/pay ETIMEDOUT', sentence: `${key}: no answer` },
+    { kind: 'failed', key, cause: 'all/pay ETIMEDOUT', message: `${key}: no answer` },
   )
 })
 
 it('a step whose process has ended is reported with the reason of the saga', () => {
-  assert.equal(reportOf([{ is: 'begin', key: 'pay' }, finish()])?.sentence, 'pay: too late')
+  assert.equal(reportOf([{ is: 'begin', key: 'pay' }, finish()])?.message, 'pay: too late')
 })
 
 for (const [name, entries] of Object.entries({

@@ -19,7 +19,7 @@ export function findReport({ entries, slots }: SagaLog): Report | undefined {
     const { status = 'unknown', cause = '', error = finish.why } = ending ?? {}
     if (status !== 'unknown' || cause === 'SETTEE_SAGA_REFUSED') continue
     const step = key.replaceAll(/#\d+|\[\d+\]/g, '')
-    return { kind: 'failed', key, cause: `${step} ${cause}`, sentence: `${key}: ${error}` }
+    return { kind: 'failed', key, cause: `${step} ${cause}`, message: `${key}: ${error}` }
   }
   return undefined
 }

@@ -367,7 +367,7 @@ export class Walk implements Branch {
       if (blockingReason === undefined)
         return branches.toReversed().every((one) => one.compensate())
       if (pass.applySkip(key)) return true
-      pass.problem ??= { key, sentence: blockingReason }
+      pass.problem ??= { key, message: blockingReason }
     } else if (!pass.engineInput.running.has(key)) {
       const call = { key, action: state.undo, variables: this.variables, isFinal: false }
       if (ending === undefined || ending.retryMs !== undefined)

@@ -239,7 +239,7 @@ it('an error in the definition is not caught, is described, and loses no change'
     refund,
     ...ends,
   })
-  assert.match(stuck.decision.problem!.sentence, /null has no x; undo it manually/)
+  assert.match(stuck.decision.problem!.message, /null has no x; undo it manually/)
 })
 
 it('$Sequence is the same in each attempt, and the compensation knows it', () => {

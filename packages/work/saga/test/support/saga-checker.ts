@@ -3,6 +3,7 @@
  * the engine. It assumes that a step takes effect once and never after its compensation, through a
  * barrier or by its own means.
  */
+import { decodeProblem } from '@settee/durable/internal/core'
 import { isDeepStrictEqual } from 'node:util'
 import { readValue } from '@settee/bolt/internal'
 import type { Step } from '@settee/durable/internal'
@@ -69,7 +70,7 @@ export class SagaChecker {
   }
 
   onSaved(
-    memory: Pick<Checkpoint, 'entries' | 'trouble'> & { signals: readonly StoredSignal[] },
+    memory: Pick<Checkpoint, 'entries' | 'problemJson'> & { signals: readonly StoredSignal[] },
     token: number,
   ): void {
     this.#signals = memory.signals.map(({ at, text }) => ({ ...(readValue(text) as Signal), at }))
@@ -78,9 +79,9 @@ export class SagaChecker {
       this.#read(readValue(text) as Entry, token)
     }
     this.entryCount = memory.entries.length
-    const stored = JSON.parse(memory.trouble || '{}') as Problem & { report?: Report }
+    const stored = decodeProblem(memory.problemJson || '{}') as Problem & { report?: Report }
     const isOnlyReport = stored.report !== undefined && stored.events === undefined
-    this.problem = memory.trouble === '' || isOnlyReport ? undefined : stored
+    this.problem = memory.problemJson === '' || isOnlyReport ? undefined : stored
     if (stored.report !== undefined)
       this.#check(this.#hasFailedUnknown(), 'a reported failure is real')
     if (this.problem !== undefined)
@@ -355,7 +356,7 @@ export class SagaChecker {
     return begun.some(({ end }) => end === undefined || end.status === 'unknown')
   }
 
-  #isTrue({ key, sentence: message, events }: Problem): boolean {
+  #isTrue({ key, message, events }: Problem): boolean {
     if (events !== undefined) {
       for (const index of events) this.#reported.add(index)
       this.#world.count('events reported')

@@ -84,7 +84,7 @@ export class Worker {
     const replies = signals.flatMap(({ text }) => decodeReply(text) ?? [])
     for (const { tag, kind } of replies)
       if (tag === 'first' && kind === 'done') this.#cluster.checker.addSignal(neighbourOf(key), key)
-    const base = { from, seen: signals.length, trouble: '' }
+    const base = { from, seen: signals.length, problemJson: '' }
     const planned = [0, 1].map((index) => (generation === 0 ? planEffects(key, index) : []))
     if (from < 2 + (hash53(key) % 4)) {
       const wakeAt = this.#cluster.process.clock.now() + this.#world.chance.integer(500, 4500)

@@ -58,7 +58,7 @@ export class Application {
       const from = memory!.entries.length
       const wakeAt = from < 2 ? this.#chooseWakeTime() : 0
       const entries = from < 2 ? ['step'] : []
-      attempt.checkpoint = { from, entries, seen: memory!.signals.length, wakeAt, trouble: '' }
+      attempt.checkpoint = { from, entries, seen: memory!.signals.length, wakeAt, problemJson: '' }
     } else if (job !== jobs.w && world.chance.happens(0.1)) throw 'the handler has failed'
   }
 
@@ -82,7 +82,7 @@ export class Application {
     const program = this.#programs.of(key)
     const steps = program[generation]!
     const from = entries.length
-    const base = { from, entries: [], seen: signals.length, trouble: '' }
+    const base = { from, entries: [], seen: signals.length, problemJson: '' }
     if (from < steps.length) {
       const wakeAt = this.#chooseWakeTime()
       const checkpoint = { ...base, entries: ['step'], effects: steps[from]!, wakeAt }

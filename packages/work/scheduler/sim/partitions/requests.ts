@@ -70,7 +70,7 @@ export class Requests {
     if (job === jobs.w) return client.ask('launch', { call })
     if (job !== jobs.s || this.#world.chance.happens(0.5)) return client.ask('enqueue', call)
     // The grant of this eager start is dropped, so a poll must bring its run.
-    const checkpoint = { from: 0, entries: ['step'], seen: 0, wakeAt: 0, trouble: '' }
+    const checkpoint = { from: 0, entries: ['step'], seen: 0, wakeAt: 0, problemJson: '' }
     const at = client.clock.now()
     const response = await client.ask<EagerResponse>('start', { call, at, checkpoint })
     return typeof response === 'object' ? response.verdict : response

@@ -25,7 +25,7 @@ async function setUp(options: JobOptions = {}, concurrency = 100) {
   const handler: Handler<unknown> = async (run) => {
     const attempt = HandledRun.attemptOf(run)
     const { key: id, memory } = attempt.start
-    const first = { from: 0, entries: ['begin'], seen: 0, wakeAt: 0, trouble: '' }
+    const first = { from: 0, entries: ['begin'], seen: 0, wakeAt: 0, problemJson: '' }
     run.log(`preparing ${id}`)
     await link.beforeSave()
     if ((await attempt.eager?.propose(first)) === undefined) {

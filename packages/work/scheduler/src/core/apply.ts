@@ -229,7 +229,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   },
 
   save(state, content) {
-    const { from, entries, seen, wakeAt, trouble } = content.checkpoint
+    const { from, entries, seen, wakeAt, problemJson } = content.checkpoint
     const firing = findLeasedRun(state, content)?.firing
     const memory = firing?.memory
     if (firing !== undefined && memory === undefined)
@@ -243,7 +243,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
       entriesLength,
       seen,
       wakeAt,
-      trouble,
+      problemJson,
     })
     return 1
   },

@@ -54,13 +54,13 @@ export function copyErased(firing: Firing, { entries, signals, summary, result }
     signals,
     entriesLength: lengthOfEntries(entries),
     signalsLength: lengthOfEntries(signals.map((signal) => signal.text)),
-    trouble: '',
+    problemJson: '',
     ...(isLong(firing) && { summary, result, isTrimmed: false, inputHash: 0, sizeBytes: 0 }),
   }
   // An evicted history's rows are removed once no firing refers to them.
   delete memory.rows
   const copy: Firing = { ...firing, payload: erasedPayload, trace: '', memory }
-  // Without its trouble, work that had ended before it was dismissed would look terminated.
+  // Without its problem, work that had ended before it was dismissed would look terminated.
   if (isLong(firing) && isOver(firing)) copy.stop = ''
   copy.runs = firing.runs.map((run) => ({
     ...run,

@@ -280,7 +280,7 @@ function adjustBacklogCounts(firing: Firing, sign: 1 | -1): void {
 /** Adds or subtracts the size of a firing. A character counts as one byte. */
 function adjustSize(state: State, firing: Firing, sign: 1 | -1): void {
   const { job, trace, results, memory } = firing
-  if (memory !== undefined && memory.trouble !== '')
+  if (memory !== undefined && memory.problemJson !== '')
     state.blocked[sign === 1 ? 'add' : 'delete'](firing)
   if (isLong(firing)) {
     longStateOf(state).sizeBytes += sign * sizeOfLong(firing)

@@ -184,7 +184,7 @@ export class Forecast {
   #addCheckpoint(
     record: PendingRecord,
     attempt: Content<'timeout'>,
-    { from, entries, seen, wakeAt, trouble }: Content<'save'>['checkpoint'],
+    { from, entries, seen, wakeAt, problemJson }: Content<'save'>['checkpoint'],
     isAppend: boolean,
   ): boolean {
     const firing = this.#findLeasedRun(attempt)?.firing
@@ -192,7 +192,8 @@ export class Forecast {
     if (firing === undefined || memory === undefined || this.#progress.has(firing)) return false
     const fits = isAppend || memory.entriesLength + lengthOfEntries(entries) <= maxEntriesLength
     if (isAppend !== isLong(firing) || from !== memory.entries.length || !fits) return false
-    if (seen < memory.signals.length || trouble !== '' || memory.trouble !== '') return false
+    if (seen < memory.signals.length || problemJson !== '' || memory.problemJson !== '')
+      return false
     this.#progress.set(firing, { record, token: attempt.token, wakeAt, isEnding: false })
     return true
   }

@@ -20,7 +20,7 @@ export function createHistory(job: string): History | undefined {
     signalsLength: 0,
     seen: 0,
     wakeAt: 0,
-    trouble: '',
+    problemJson: '',
   }
 }
 

@@ -57,7 +57,7 @@ export function append(
   if (next === undefined) return 1
   if (firing.stop !== '') updateHistory(state, firing, { wakeAt: 1 })
   else if (readRunHead(next.payload)?.after === undefined) continueAsNew(state, run!, next, carried)
-  else startNextRun(state, run!, next, carried, content.trouble)
+  else startNextRun(state, run!, next, carried, content.problemJson)
   return 1
 }
 
@@ -73,14 +73,14 @@ function addEntries(state: State, firing: LongFiring, newEntries: readonly strin
 
 function storeProgress(state: State, firing: LongFiring, content: Content<'append'>): void {
   const { memory } = firing
-  const { wakeAt, trouble, summary: sent = memory.summary, result = memory.result } = content
+  const { wakeAt, problemJson, summary: sent = memory.summary, result = memory.result } = content
   // A delayed repeat can have all the entries of a later checkpoint, which has added none.
   const summary = isEarlierSummary(sent, memory.summary) ? memory.summary : sent
   const seen = Math.min(content.seen, signalCountOf(memory))
-  updateHistory(state, firing, { seen, wakeAt, trouble, summary, result })
+  updateHistory(state, firing, { seen, wakeAt, problemJson, summary, result })
   // The work has not ended while a signal is unseen.
-  if (marksEnd({ trouble }) && hasUnseenSignal(memory))
-    updateHistory(state, firing, { wakeAt: 1, trouble: '' })
+  if (marksEnd({ problemJson }) && hasUnseenSignal(memory))
+    updateHistory(state, firing, { wakeAt: 1, problemJson: '' })
   if (isOver(firing)) replyToParent(state, firing)
 }
 
@@ -140,7 +140,7 @@ function continueAsNew(
   reportEnd(state, firing)
   // prettier-ignore
   updateHistory(state, firing, {
-    isContinued: true, replyTag: '', signalIds: [], seen: signalCountOf(memory), wakeAt: 0, trouble: '',
+    isContinued: true, replyTag: '', signalIds: [], seen: signalCountOf(memory), wakeAt: 0, problemJson: '',
   })
   endAttempt(state, run)
   openLong(state, { job, cause, key, payload, trace, at: 0, priority }, inherited)
@@ -158,10 +158,10 @@ function startNextRun(
   const { key, priority, memory } = firing
   const trace = readRunTrace(payload)
   const signals = carried.concat(signalsFrom(memory, carryFrom))
-  updateHistory(state, firing, { seen: signalCountOf(memory), wakeAt: 0, trouble: problem })
+  updateHistory(state, firing, { seen: signalCountOf(memory), wakeAt: 0, problemJson: problem })
   if (isOver(firing)) reportUnusedEvents(state, firing)
   reportEnd(state, firing)
-  updateHistory(state, firing, { trouble: '' })
+  updateHistory(state, firing, { problemJson: '' })
   endAttempt(state, run)
   openLong(state, { job, cause: 'call', key, payload, trace, at: 0, priority }, { signals })
 }

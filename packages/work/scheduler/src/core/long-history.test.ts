@@ -18,7 +18,7 @@ function createFixture() {
     return longResults[core.apply('launch', { ...origin, signal })]
   }
   const append = ({ offset: run, token }: ShardRun, more: Partial<Content<'append'>>) => {
-    const progress = { seen: 0, wakeAt: 0, trouble: '', summary: undefined, result: undefined }
+    const progress = { seen: 0, wakeAt: 0, problemJson: '', summary: undefined, result: undefined }
     core.apply('append', {
       run,
       token,
@@ -59,19 +59,19 @@ it('a workflow cannot end with an incident while it has an unseen signal', () =>
   const { core, find, launch, append } = createFixture()
   launch('a', '[1]', 'signal')
   const [run, ended] = [core.start(find('a')), '{"hasEnded":true}']
-  append(run, { wakeAt: 5000, trouble: 'stuck' })
-  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, trouble: 'stuck' })
-  append(run, { wakeAt: 5000, trouble: ended })
-  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 1, trouble: '' })
-  append(run, { wakeAt: 5000, trouble: ended, seen: 1 })
-  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, trouble: ended })
+  append(run, { wakeAt: 5000, problemJson: 'stuck' })
+  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, problemJson: 'stuck' })
+  append(run, { wakeAt: 5000, problemJson: ended })
+  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 1, problemJson: '' })
+  append(run, { wakeAt: 5000, problemJson: ended, seen: 1 })
+  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, problemJson: ended })
 })
 
 it('the summary, the result and the problem count towards the size of the histories', () => {
   const { core, find, launch, append } = createFixture()
   launch('a')
   const before = core.state.long!.sizeBytes
-  append(core.start(find('a')), { summary: 's', result: 'rr', trouble: 'tttt' })
+  append(core.start(find('a')), { summary: 's', result: 'rr', problemJson: 'tttt' })
   assert.equal(core.state.long!.sizeBytes - before, 7)
 })
 

@@ -69,7 +69,7 @@ export function sizeOfSignal(text: string): number {
 
 /** Returns what an open firing adds to {@link LongState.sizeBytes}. */
 export function sizeOfLong({ trace, memory }: LongFiring): number {
-  const { sizeBytes, summary, result, trouble } = memory
-  const textLength = trace.length + summary.length + result.length + trouble.length
+  const { sizeBytes, summary, result, problemJson } = memory
+  const textLength = trace.length + summary.length + result.length + problemJson.length
   return overheadBytes.firing + sizeBytes + textLength
 }

@@ -11,7 +11,7 @@ import type { Firing, State } from './state.ts'
 // prettier-ignore
 const memory = struct<Omit<LongHistory, 'rows'>>({
   entries: list(longText), signals: longSignals, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
-  seen: uint, wakeAt: uint, trouble: longText, summary: longText, result: longText, generation: uint,
+  seen: uint, wakeAt: uint, problemJson: longText, summary: longText, result: longText, generation: uint,
   parent: parentField, isContinued: flag, isTrimmed: flag, replyTag: text, inputHash: uint, sizeBytes: uint,
   lastFrom: uint, lastEffectCount: uint,
 })

@@ -37,7 +37,7 @@ for (const [name, options, times, expected] of [
 it('a scheduled start that fails is reported until it succeeds', () => {
   const core = new Core()
   const firing = core.fire(core.define(schedule, { fixedRateMs: 10 }), [40])
-  const failure = attachReport(emptyCheckpoint, { kind: 'start', cause: '', sentence: 'refused' })
+  const failure = attachReport(emptyCheckpoint, { kind: 'start', cause: '', message: 'refused' })
   reportScheduledStart(core.state, firing, failure)
   assert.deepEqual(listReports(core), [['start', scheduledIdOf(40), 1]])
   reportScheduledStart(core.state, firing, emptyCheckpoint)

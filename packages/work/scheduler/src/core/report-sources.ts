@@ -15,7 +15,7 @@ export function reportEnd({ reports, at }: State, { id, job, key, memory }: Firi
 export function reportUnusedEvents({ reports, at }: State, { id, job, key }: Firing): void {
   reports.add(
     { family: familyOf(job.name), key, firing: id, at },
-    { kind: 'unusedEvent', cause: '', sentence: `see "settee workflow show" with --run ${id}` },
+    { kind: 'unusedEvent', cause: '', message: `see "settee workflow show" with --run ${id}` },
   )
 }
 
@@ -47,7 +47,7 @@ export function reportMissedTimes(
   const message = `the times up to ${new Date(missedTo).toISOString()} were older than catchUpWindowMs`
   reports.add(
     { family, key: scheduledIdOf(from), firing: 0, at, count },
-    { kind: 'missedTime', cause: 'catchUpWindowMs', sentence: message },
+    { kind: 'missedTime', cause: 'catchUpWindowMs', message },
   )
 }
 

@@ -10,16 +10,16 @@ import { readSnapshot, writeSnapshot } from './snapshot.ts'
 import { State } from './state.ts'
 
 const [job, family] = ['saga:pay@1', 'saga:pay@']
-const report = { kind: 'failed', cause: 'charge', sentence: 'no answer' }
+const report = { kind: 'failed', cause: 'charge', message: 'no answer' }
 
 it('only ended work is reported, and a replay and a snapshot restore the reports', () => {
   const core = new Core()
   core.define(job)
-  const withEvents = { wakeAt: never, trouble: endedProblem({ events: [0] }) }
+  const withEvents = { wakeAt: never, problemJson: endedProblem({ events: [0] }) }
   for (const more of [{}, {}, withEvents, { wakeAt: 5000 }])
     core.stretch(core.call(job), attachReport({ ...emptyCheckpoint, ...more }, report))
   for (const text of ['{"report":', '{"report":null}', '{"report":{"kind":[]}}'])
-    core.stretch(core.call(job), { trouble: text })
+    core.stretch(core.call(job), { problemJson: text })
   assert.equal(core.apply('dismiss', { family, key: 'k2', group: '' }), 1)
   const groups = core.state.reports.list(family)
   assert.deepEqual(

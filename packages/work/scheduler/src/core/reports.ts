@@ -59,7 +59,7 @@ export class Reports {
     const id = groupIdOf({ kind, cause })
     // prettier-ignore
     const group = groups.get(id) ?? {
-      id, kind, cause, since: at, firstKey: key, message: report.sentence, firings: new Map<string, number>(), unlistedCount: 0,
+      id, kind, cause, since: at, firstKey: key, message: report.message, firings: new Map<string, number>(), unlistedCount: 0,
     }
     groups.set(id, group)
     if (group.firings.has(key)) return

@@ -73,7 +73,7 @@ const firingFields = struct({
 // prettier-ignore
 const memory = struct<Omit<History, keyof LongFields | 'rows'>>({
   entries: list(text), signals: storedSignals, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
-  seen: uint, wakeAt: uint, trouble: text,
+  seen: uint, wakeAt: uint, problemJson: text,
 })
 
 export function writeSnapshot(writer: ByteWriter, state: State): void {

@@ -125,11 +125,10 @@ export interface History extends Partial<LongFields> {
   /** The total length of the entries and the total length of the signals, in characters. */
   entriesLength: number
   signalsLength: number
-  /** `seen`, `wakeAt` and `trouble` come from the last `Checkpoint`. */
+  /** `seen`, `wakeAt` and `problemJson` come from the last `Checkpoint`. */
   seen: number
   wakeAt: number
-  /** @format */
-  trouble: string
+  problemJson: string
   /** Set if the firing has been evicted before; see eviction/stored-rows.ts. */
   rows?: StoredRows
 }

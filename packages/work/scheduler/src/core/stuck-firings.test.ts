@@ -4,7 +4,7 @@ import { Core } from '../../test/support/core/core.ts'
 import { never } from '../protocol/durable.ts'
 
 const job = 'saga:pay@1'
-const stuck = { wakeAt: never, trouble: JSON.stringify({ awaitsNewCode: true }) }
+const stuck = { wakeAt: never, problemJson: JSON.stringify({ awaitsNewCode: true }) }
 
 it('each worker gets each stuck firing once, the newest first and a thousand at a time', () => {
   const core = new Core()
@@ -28,7 +28,10 @@ it('each worker gets each stuck firing once, the newest first and a thousand at 
   core.define(job)
   join('ann', 1)
   for (let i = 0; i < 1500; i++) core.stretch(core.call(job), stuck)
-  core.stretch(core.call(job), { ...stuck, trouble: JSON.stringify({ quoted: stuck.trouble }) })
+  core.stretch(core.call(job), {
+    ...stuck,
+    problemJson: JSON.stringify({ quoted: stuck.problemJson }),
+  })
   assert.equal(sweep(), '')
   join('cy', 3)
   join('bob', 2)

@@ -63,7 +63,7 @@ it('a message gets its reply if the target has ended and its rows are gone', asy
   await cluster.grow(2)
   const main = cluster.clusters[0]!
   const suspend = (run: Run<unknown>): void => {
-    const checkpoint = { from: 0, entries: ['step'], seen: 0, wakeAt: never, trouble: '' }
+    const checkpoint = { from: 0, entries: ['step'], seen: 0, wakeAt: never, problemJson: '' }
     HandledRun.attemptOf(run).checkpoint = checkpoint
   }
   await main.addWorker('ann', { [job]: [{}, suspend] })
@@ -89,7 +89,7 @@ it('a signal to a workflow in the same partition overtakes no message in the out
   await cluster.pass(250)
   const { token } = scheduler.durables.firingOf(job, sender).runs[0]!
   const signal = (from: number, text: string) => {
-    const progress = { from, entries: [text], seen: 0, wakeAt: 0, trouble: '' }
+    const progress = { from, entries: [text], seen: 0, wakeAt: 0, problemJson: '' }
     const effects = [signalOf(text, id)]
     return scheduler.longHistories.attempts.append('bob', token, { ...progress, effects })
   }
@@ -120,7 +120,7 @@ it('a parent gets the last signal of a child before its end, also after a change
       effects: isNew ? [effect] : [],
       seen: history!.signals.length,
       wakeAt: key === parent ? never : 0,
-      trouble: '',
+      problemJson: '',
     }
   }
   await cluster.clusters[0]!.addWorker('ann', { [job]: [{}, handle] })

@@ -60,8 +60,8 @@ export interface Checkpoint {
    * If this is 0, the firing ends instead.
    */
   readonly wakeAt: number
-  /** Why the firing needs an operator, or empty. @format */
-  readonly trouble: string
+  /** Why the firing needs an operator, or empty. */
+  readonly problemJson: string
 }
 
 export interface SignalCall {
@@ -96,23 +96,24 @@ export const checkpoint = struct<Checkpoint>({
   entries: list(text),
   seen: uint,
   wakeAt: uint,
-  trouble: text,
+  problemJson: text,
 })
 
 /**
- * Whether the checkpoint marks the work as ended, with a `trouble` from {@link endedProblem}. The
+ * Whether the checkpoint marks the work as ended, with a `problemJson` from {@link endedProblem}. The
  * firing accepts no more signals, and remains only as an incident until an operator cancels it.
  */
-export function marksEnd({ trouble }: Pick<Checkpoint, 'trouble'>): boolean {
-  return trouble.startsWith('{"hasEnded":true')
+export function marksEnd({ problemJson }: Pick<Checkpoint, 'problemJson'>): boolean {
+  return problemJson.startsWith('{"hasEnded":true')
 }
 
 /** Whether another process may solve the problem. Within a JSON string, the quotes would be escaped. */
-export function awaitsNewCode({ trouble }: Pick<Checkpoint, 'trouble'>): boolean {
-  return trouble.includes('"awaitsNewCode":true')
+export function awaitsNewCode({ problemJson }: Pick<Checkpoint, 'problemJson'>): boolean {
+  return problemJson.includes('"awaitsNewCode":true')
 }
 
-export function endedProblem(problem: object): string {
+/** @param problem in the form in which it is stored. */
+export function endedProblem(problem: object & { readonly message?: never }): string {
   return JSON.stringify({ hasEnded: true, ...problem })
 }
 

@@ -58,8 +58,8 @@ export const maxEagerLength = 2 ** 14
 
 /** Whether a checkpoint can be stored before its attempt has begun. */
 export function mayBeFirst(checkpoint: LongCheckpoint): boolean {
-  const { from, entries, seen, wakeAt, trouble, effects = [], result } = checkpoint
-  const isPlain = trouble === '' && effects.length === 0 && result === undefined
+  const { from, entries, seen, wakeAt, problemJson, effects = [], result } = checkpoint
+  const isPlain = problemJson === '' && effects.length === 0 && result === undefined
   const length = entries.reduce((sum, entry) => sum + entry.length + 1, 0)
   return from + seen + wakeAt === 0 && isPlain && length > 0 && length <= maxEagerLength
 }

@@ -45,7 +45,7 @@ export const signalEffect = struct({ ...target, signalId: text, text: longText, 
 
 // prettier-ignore
 export const checkpointFields = {
-  from: uint, entries: list(longText), seen: uint, wakeAt: uint, trouble: longText,
+  from: uint, entries: list(longText), seen: uint, wakeAt: uint, problemJson: longText,
   summary: optional(longText), result: optional(longText),
 }
 

@@ -1,14 +1,18 @@
 /**
  * A report tells operators about a firing that has ended. It travels as a field of the JSON in the
- * last checkpoint's `trouble`.
+ * last checkpoint's `problemJson`.
  */
 import type { Checkpoint } from './durable.ts'
 
-/** Reports of one saga or workflow with equal `kind` and `cause` form a group. @format */
+/** Reports of one saga or workflow with equal `kind` and `cause` form a group. */
 export interface FiringReport {
   readonly kind: string
   readonly cause: string
-  /** The message. @format */
+  readonly message: string
+}
+
+/** @format */
+interface StoredReport extends Omit<FiringReport, 'message'> {
   readonly sentence: string
 }
 
@@ -28,28 +32,32 @@ export function attachReport<One extends Checkpoint>(
   report: FiringReport | undefined,
 ): One {
   if (report === undefined) return checkpoint
-  const short = shorten(report)
+  const { kind, cause, message } = shorten(report)
+  const stored: StoredReport = { kind, cause, sentence: message }
   const problem =
-    checkpoint.trouble === ''
-      ? { key: '', sentence: short.sentence }
-      : (JSON.parse(checkpoint.trouble) as object)
-  return { ...checkpoint, trouble: JSON.stringify({ ...problem, report: short }) }
+    checkpoint.problemJson === ''
+      ? { key: '', sentence: message }
+      : (JSON.parse(checkpoint.problemJson) as object)
+  return { ...checkpoint, problemJson: JSON.stringify({ ...problem, report: stored }) }
 }
 
 /** A worker has written the text, so it may be anything. */
-export function readReport({ trouble }: Pick<Checkpoint, 'trouble'>): FiringReport | undefined {
-  if (!trouble.includes('"report":')) return undefined
+export function readReport({
+  problemJson,
+}: Pick<Checkpoint, 'problemJson'>): FiringReport | undefined {
+  if (!problemJson.includes('"report":')) return undefined
   try {
-    return shorten((JSON.parse(trouble) as { report: FiringReport }).report)
+    const { report } = JSON.parse(problemJson) as { report: StoredReport }
+    return shorten({ ...report, message: report.sentence })
   } catch {
     return undefined
   }
 }
 
-function shorten({ kind, cause, sentence: message }: FiringReport): FiringReport {
+function shorten({ kind, cause, message }: FiringReport): FiringReport {
   return {
     kind: kind.slice(0, maxCauseLength).toWellFormed(),
     cause: cause.slice(0, maxCauseLength).toWellFormed(),
-    sentence: message.slice(0, maxMessageLength).toWellFormed(),
+    message: message.slice(0, maxMessageLength).toWellFormed(),
   }
 }

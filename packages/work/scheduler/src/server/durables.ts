@@ -162,7 +162,7 @@ export class Durables {
       firing.memory.signals.length > checkpoint.seen ||
       this.#pendingSignals.values().some((one) => one.firing === firing)
     if (staysAsIncident && !hasUnseen) this.#endingFirings.add(firing)
-    return hasUnseen ? { ...checkpoint, wakeAt: 1, trouble: '' } : checkpoint
+    return hasUnseen ? { ...checkpoint, wakeAt: 1, problemJson: '' } : checkpoint
   }
 
   async watch(job: string, id: string): Promise<WatchResult> {

@@ -49,7 +49,7 @@ export class EagerStarts {
   #buildClaim(worker: string, request: EagerRequest, now: number): Claim | undefined {
     const { roster, longHistories } = this.#scheduler
     const { call, at, checkpoint } = request
-    const { from, entries, seen, wakeAt, trouble, summary, result } = checkpoint
+    const { from, entries, seen, wakeAt, problemJson, summary, result } = checkpoint
     const member = roster.members.get(worker)
     const isValid =
       parseJobName(call.job).isDurable &&
@@ -60,12 +60,12 @@ export class EagerStarts {
       member,
       buildCheckpoint({ run, token }): Command {
         if (!hasLongHistory(call.job)) {
-          const content = { run, token, checkpoint: { from, entries, seen, wakeAt, trouble } }
+          const content = { run, token, checkpoint: { from, entries, seen, wakeAt, problemJson } }
           return { kind: 'save', content }
         }
         const limits = longHistories.signalLimits
         // prettier-ignore
-        const content = { run, token, from, entries, seen, wakeAt, trouble, summary, result, effects: [], limits }
+        const content = { run, token, from, entries, seen, wakeAt, problemJson, summary, result, effects: [], limits }
         return { kind: 'append', content }
       },
     }

@@ -18,7 +18,7 @@ async function setUp(jobs: Record<string, JobOptions>) {
     const { memory } = attempt.start
     if (memory === undefined) return
     const [from, seen] = [memory.entries.length, memory.signals.length]
-    attempt.checkpoint = { from, entries: ['done'], seen, wakeAt: wakeAt ?? 0, trouble: '' }
+    attempt.checkpoint = { from, entries: ['done'], seen, wakeAt: wakeAt ?? 0, problemJson: '' }
   }
   const declared = Object.entries(jobs).map(([name, options]) => [name, [options, handler]])
   const worker = await cluster.addWorker('ann', Object.fromEntries(declared) as never)

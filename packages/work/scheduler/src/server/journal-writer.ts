@@ -270,8 +270,8 @@ function estimateSize({ kind, content }: Command): number {
   if (kind === 'define' || kind === 'calendar' || kind === 'split' || kind === 'claim')
     return JSON.stringify(content).length
   if (kind === 'save') {
-    const { entries, trouble } = (content as Content<'save'>).checkpoint
-    return 128 + trouble.length + lengthOfEntries(entries)
+    const { entries, problemJson } = (content as Content<'save'>).checkpoint
+    return 128 + problemJson.length + lengthOfEntries(entries)
   }
   const {
     payload = '',

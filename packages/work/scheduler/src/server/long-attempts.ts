@@ -196,7 +196,7 @@ export class LongAttempts {
     carried: Carried | undefined,
   ): { content: Content<'append'>; cost: Cost } {
     const { state, writer, log } = this.#scheduler
-    const { from, entries, seen, wakeAt, trouble, summary, result } = checkpoint
+    const { from, entries, seen, wakeAt, problemJson, summary, result } = checkpoint
     const cost = { sizeBytes: measureBytes(entries), startCount: 0 }
     const context = { state, admission: this.#admission, rights, cost }
     const effects = (checkpoint.effects ?? []).map((effect): DecidedEffect => {
@@ -217,7 +217,7 @@ export class LongAttempts {
       return decided
     })
     const limits = this.#admission.signalLimits
-    const progress = { seen, wakeAt, trouble, summary, result }
+    const progress = { seen, wakeAt, problemJson, summary, result }
     return { content: { run: offset, token, from, entries, ...progress, effects, limits }, cost }
   }
 }

@@ -32,12 +32,12 @@ const maxRefusalLength = 500
 
 /** Throws SETTEE_JOB_TOO_LARGE or _BAD_OPTION. */
 export function checkCheckpoint(firing: LongFiring, checkpoint: LongCheckpoint): void {
-  const { entries, effects = [], summary = '', result = '', trouble } = checkpoint
+  const { entries, effects = [], summary = '', result = '', problemJson } = checkpoint
   if (measureBytes(checkpoint) > maxEncodedBytes)
     throw jobError('SETTEE_JOB_TOO_LARGE', `a checkpoint exceeds ${maxEncodedBytes} bytes`)
   for (const entry of entries) checkLongText('an entry', entry)
   checkLongText('a result', result)
-  if (summary.length > maxSummaryLength + maxProgressLength || trouble.length > maxEntryBytes)
+  if (summary.length > maxSummaryLength + maxProgressLength || problemJson.length > maxEntryBytes)
     throw badOption('the summary or the problem of a checkpoint is too long')
   if (effects.length > 0 && entries.length === 0)
     throw badOption('a checkpoint with effects must have an entry')

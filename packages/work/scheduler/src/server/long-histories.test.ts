@@ -91,7 +91,7 @@ it('an effect that cannot apply gets a reply that says why', async () => {
     signalOf('forged', 'a', { text: '!ended x\n1' }),
     ...['1', '2', '3', '4'].map((id) => startOf(id, { job: idleJob, isDetached: true })),
   ]
-  const checkpoint = { from: 0, entries: ['e'], seen: 0, wakeAt: 0, trouble: '', effects }
+  const checkpoint = { from: 0, entries: ['e'], seen: 0, wakeAt: 0, problemJson: '', effects }
   await long.scheduler.longHistories.attempts.append('ann', long.tokenOf('a'), checkpoint, rights)
   assert.equal(
     String(long.signalsOf('a').map((text) => text.split(' ', 2).join(' '))),
@@ -111,7 +111,7 @@ it('the end of a child reaches its parent at a limit, across generations and aft
   await long.checkRecovery()
   await long.end('b', { result: 'B' })
   await long.terminate('c', idleJob)
-  await long.end('d', { result: 'D', wakeAt: never, trouble: endedProblem({}) })
+  await long.end('d', { result: 'D', wakeAt: never, problemJson: endedProblem({}) })
   const replies = ['event', 'b ended B', 'c terminated', 'd ended D']
   assert.deepEqual(long.signalsOf('a'), replies)
   await long.terminate('d')
@@ -124,12 +124,15 @@ it('the end of a child reaches its parent at a limit, across generations and aft
 })
 
 it('a firing with an unseen signal does not end, nor remain as an ended incident', async () => {
-  for (const end of [{}, { wakeAt: never, trouble: endedProblem({}) }]) {
+  for (const end of [{}, { wakeAt: never, problemJson: endedProblem({}) }]) {
     const long = await LongCluster.start()
     await long.launch('a')
     await long.signal('a', 'x')
     await long.end('a', { ...end, seen: 0 })
-    assert.deepEqual([long.firingOf('a').phase, long.firingOf('a').memory!.trouble], ['active', ''])
+    assert.deepEqual(
+      [long.firingOf('a').phase, long.firingOf('a').memory!.problemJson],
+      ['active', ''],
+    )
     await long.end('a', end)
     await assert.rejects(long.signal('a', 'y'), codes('CONFLICT'))
   }

@@ -17,7 +17,7 @@ export interface OpenItem {
   /** The headers, which have the attributes. */
   readonly trace: string
   /** @format */
-  readonly trouble: string
+  readonly problemJson: string
   /** Set if the firing is resident. Read its history only with `Durables.readHistory`. */
   readonly firing?: Firing
 }
@@ -86,13 +86,16 @@ export class OpenWork {
       return item
     }
     if (state.stubs.get(job, id) === undefined) return undefined
-    const texts = { key: '', summary: '', trace: '', trouble: '' }
+    const texts = { key: '', summary: '', trace: '', problemJson: '' }
     return { id, scheduledAt: 0, wakeAt, phase: 'deferred', ...texts }
   }
 }
 
 export function toOpenItem(firing: Firing): OpenItem {
   const { id, key, scheduledAt, phase, trace } = firing
-  const texts = { summary: firing.memory?.summary ?? '', trouble: firing.memory?.trouble ?? '' }
+  const texts = {
+    summary: firing.memory?.summary ?? '',
+    problemJson: firing.memory?.problemJson ?? '',
+  }
   return { id, key, scheduledAt, wakeAt: dueAtOf(firing), phase, trace, ...texts, firing }
 }

@@ -29,7 +29,7 @@ export function checkEffects(
     ({ path, operation }) => !/[ab]/.test(path) && !isUnattended(operation),
   )
   if (isSequential && hasGoneForward(run))
-    ports.check(run.report === undefined, 'a report has a cause', run.report?.sentence)
+    ports.check(run.report === undefined, 'a report has a cause', run.report?.message)
   if (run.rewinds.length === 0) checkChildren(run, lines, ports)
 }
 
@@ -45,7 +45,7 @@ function isAccountedFor(
     return true
   const { path, statement } = attempts[0]!
   const key = keyOf(attempts[0]!)
-  const message = run.report?.sentence ?? ''
+  const message = run.report?.message ?? ''
   if (message.includes(key) || message.includes('(+') || run.dismissed.includes(key)) return true
   if (run.skipped.has(key) || run.skipped.has(`${key}!undo`)) return true
   const seen = lines.find((line) => line.path === path && line.is !== 'begin')

@@ -1,5 +1,5 @@
 /** The application that starts, signals and cancels workflows, and their operator. */
-import type { Problem } from '@settee/durable/internal/core'
+import { decodeProblem } from '@settee/durable/internal/core'
 import type { SetteeError } from '@settee/kit'
 import { isOver, type Firing } from '@settee/scheduler/internal/module'
 import { SimulatedLink, type World } from '../../../scheduler/test/support/simulation.ts'
@@ -113,14 +113,14 @@ export class Operator {
     if (isOver(firing)) return this.#command('cancel', firing)
     // The last checkpoint, with its report, is one command ahead of the end of the firing.
     if (decodeSummary(instance.last.summary).status !== 'running') return
-    const { key, kind, sentence } = JSON.parse(firing.memory!.trouble) as Problem
-    world.trace.add(instance.label, `it has an incident of the kind ${kind}: ${sentence}`)
+    const { key, kind, message } = decodeProblem(firing.memory!.problemJson)
+    world.trace.add(instance.label, `it has an incident of the kind ${kind}: ${message}`)
     world.count(`incidents of the kind ${kind}`)
     if (kind === 'unreadError' || kind === 'leftEffect')
       return this.#send(instance, { order: 'dismiss', by: 'operator' })
     if (kind !== 'step') {
       const isJustified =
-        kind === 'mismatch' || (kind === 'bug' && sentence.includes('total is not'))
+        kind === 'mismatch' || (kind === 'bug' && message.includes('total is not'))
       return world.check(
         isJustified && this.#cluster.hasDeployed,
         'an incident has a cause',

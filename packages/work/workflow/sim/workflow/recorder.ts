@@ -135,7 +135,7 @@ export class Recorder {
   }
 
   #end(firing: Firing, run: Run): void {
-    const { isContinued, result, trouble } = firing.memory!
+    const { isContinued, result, problemJson } = firing.memory!
     this.#open.delete(firing.id)
     run.endMs = this.#atMs
     run.endAt = this.#state.at
@@ -145,7 +145,7 @@ export class Recorder {
       const { status, value } = decodeResult(result!)
       run.status = status
       run.result = status === 'succeeded' ? decodeValue(value) : undefined
-      const indexes = isOver(firing) ? (JSON.parse(trouble) as Problem).events! : []
+      const indexes = isOver(firing) ? (JSON.parse(problemJson) as Problem).events! : []
       run.reported = indexes.map((index) => readSignal(run.signals[index]!).value as string)
     }
     this.#world.trace.add(run.instance.label, `it ends as ${run.status}`)

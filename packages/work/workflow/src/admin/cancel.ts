@@ -60,7 +60,7 @@ export function examineCancel(firing: Firing, signalId: string): CancelState {
  * the start itself, lets the code run first, and the code may reach a pivot or return.
  */
 function comesFirst({ memory }: Firing, { seen }: Summary, index: number): boolean {
-  return index === seen && memory!.trouble === '' && memory!.wakeAt > memory!.signals[index]!.at
+  return index === seen && memory!.problemJson === '' && memory!.wakeAt > memory!.signals[index]!.at
 }
 
 /** The summary has only the newest refusal. An older one is in the entries. */

@@ -59,7 +59,7 @@ async function findLatest(instances: Instances, name: string, id: string): Promi
 
 function progressOf({ summary: text, firing }: Row): object {
   const summary = readSummary(text)
-  const problem = firing && problemOf(firing)?.sentence
+  const problem = firing && problemOf(firing)?.message
   if (summary === undefined) return { problem: problem ?? unreadable }
   const { open, awaitedEvents, customStatus } = summary
   const steps = open.map(({ key }) => key)

@@ -39,7 +39,7 @@ export function viewOf(row: Row): WorkflowView {
   if (firing && firing.stop !== '') return { ...view, status: 'terminated', why: '' }
   const problem = firing && problemOf(firing)
   if (firing && isOver(firing)) {
-    const values = { status: outcomeOf(firing).status, error: problem!.sentence }
+    const values = { status: outcomeOf(firing).status, error: problem!.message }
     const why = messageCatalog.format('workflow.endedWithProblem', values)
     return { ...view, status: 'troubled', why }
   }
@@ -47,7 +47,7 @@ export function viewOf(row: Row): WorkflowView {
   return {
     ...view,
     status: statusOf(row, summary),
-    why: problem?.sentence ?? describeUnreadable(row, summary),
+    why: problem?.message ?? describeUnreadable(row, summary),
     waits: open.map((operation) => waitOf(operation, problem?.key, row.phase === 'deferred')),
     awaitedEvents: summary?.awaitedEvents ?? [],
   }
@@ -63,9 +63,12 @@ function describeUnreadable({ id, key }: Row, summary?: Summary): string {
   return summary === undefined ? unreadable : ''
 }
 
-function statusOf({ phase, trouble, key, firing }: Row, summary?: Summary): WorkflowView['status'] {
+function statusOf(
+  { phase, problemJson, key, firing }: Row,
+  summary?: Summary,
+): WorkflowView['status'] {
   if (phase === 'dead') return phase
-  if (trouble !== '') return 'troubled'
+  if (problemJson !== '') return 'troubled'
   if (summary === undefined || key === '') return 'unreadable'
   if (phase !== 'deferred' && !(firing && isRunning(firing))) return 'queued'
   if (summary.isCompensating || summary.isCancelled) return 'compensating'

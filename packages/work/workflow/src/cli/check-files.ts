@@ -114,9 +114,9 @@ async function checkOne(
   let reason = history.problem
   try {
     const problem = reason ? undefined : await checkHistory(workflow, { ...history, payload })
-    if (problem?.kind === 'format') reason = problem.sentence
+    if (problem?.kind === 'format') reason = problem.message
     else if (problem !== undefined) {
-      const { key, kind = 'mismatch', sentence: message } = problem
+      const { key, kind = 'mismatch', message } = problem
       result.misfits.push({ workflow: name, version, id, key, kind, message })
     }
   } catch (error) {

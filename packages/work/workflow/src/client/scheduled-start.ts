@@ -27,7 +27,7 @@ const pollIntervalMs = 1000
 const maxPolls = 30
 const attemptsBeforeReport = 5
 /** Withdraws what an earlier attempt has reported. */
-const noReport = { from: 0, entries: [], seen: 0, wakeAt: 0, trouble: '' }
+const noReport = { from: 0, entries: [], seen: 0, wakeAt: 0, problemJson: '' }
 
 /** The id consists of the time, so a repeated run starts nothing more. */
 export async function startOnTime<Input>(starter: Starter<Input>, run: Run): Promise<void> {
@@ -36,7 +36,7 @@ export async function startOnTime<Input>(starter: Starter<Input>, run: Run): Pro
   const { scheduledAt, startedAt } = attempt.start
   const id = scheduledIdOf(scheduledAt)
   const report = (cause: string, message: string): void => {
-    attempt.checkpoint = attachReport(noReport, { kind: 'missedTime', cause, sentence: message })
+    attempt.checkpoint = attachReport(noReport, { kind: 'missedTime', cause, message })
   }
   try {
     const running = timing.overlap === 'beside' ? undefined : await findScheduled(client, workflow)

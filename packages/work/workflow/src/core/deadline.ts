@@ -23,7 +23,7 @@ export function passDeadline(host: Host): void {
 export function findOverdueProblem(history: History): Problem | undefined {
   const key = history.isOverdue && !isWindingUp(history) ? findPivot(history) : undefined
   if (key === undefined) return undefined
-  return { key: '', kind: 'overdue', sentence: messageCatalog.format('workflow.overdue', { key }) }
+  return { key: '', kind: 'overdue', message: messageCatalog.format('workflow.overdue', { key }) }
 }
 
 function isWindingUp({ close, cancellation }: History): boolean {

@@ -53,7 +53,7 @@ export class Decider {
     if (blockingChild === undefined || open.size > 0) return this.#agenda.firstProblem
     const { key } = blockingChild
     const message = messageCatalog.format('workflow.childPivot', { key })
-    return { key: close!.key ?? key, kind: 'step', sentence: message }
+    return { key: close!.key ?? key, kind: 'step', message }
   }
 
   get stalledRequest(): ReturnType<RequestPort['findStall']> {

@@ -6,6 +6,7 @@
  *
  * The workflow's code receives `start`, `end`, `cancel` and `abort`, and produces `begin`, `patch` and `close`.
  */
+import { fromStoredForm, toStoredForm } from '@settee/durable/internal/core'
 import type { Report, StepEnding } from '@settee/durable/internal/core'
 import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
 import type { RunEntry } from '@settee/scheduler/internal/long-history'
@@ -269,16 +270,22 @@ const readableKinds = {
 }
 
 /** Writes an object as one line of JSON, followed by its `value`. */
-export function writeRecord(record: { readonly value?: string | undefined }): string {
-  if (record.value === undefined) return JSON.stringify(record)
-  return `${JSON.stringify({ ...record, value: undefined })}\n${record.value}`
+export function writeRecord(record: {
+  readonly value?: string | undefined
+  readonly report?: Report | undefined
+}): string {
+  const { value, report } = record
+  const stored = report === undefined ? record : { ...record, report: toStoredForm(report) }
+  if (value === undefined) return JSON.stringify(stored)
+  return `${JSON.stringify({ ...stored, value: undefined })}\n${value}`
 }
 
 export function readRecord(subject: string, text: string): unknown {
   refuseNewerMarker(subject, text)
   const lineEnd = text.indexOf('\n')
-  if (lineEnd < 0) return JSON.parse(text) as unknown
-  return { ...(JSON.parse(text.slice(0, lineEnd)) as object), value: text.slice(lineEnd + 1) }
+  const record = JSON.parse(lineEnd < 0 ? text : text.slice(0, lineEnd)) as { report?: object }
+  if (record?.report) record.report = fromStoredForm(record.report)
+  return lineEnd < 0 ? record : { ...record, value: text.slice(lineEnd + 1) }
 }
 
 /** @throws SETTEE_FORMAT_NEWER for an unknown entry, because skipping it could run a step twice. */

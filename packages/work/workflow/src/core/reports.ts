@@ -99,11 +99,11 @@ export function findUnusedEvents(host: Host): Problem | undefined {
   if (events.length === 0) return undefined
   const names = [...new Set(events.map((index) => `"${signals[index]!.event}"`))].slice(0, 5)
   const message = messageCatalog.format('workflow.unusedEvents', { names: names.join(', ') })
-  return { key: '', sentence: message, kind: 'events', events: events.slice(0, 100) }
+  return { key: '', message, kind: 'events', events: events.slice(0, 100) }
 }
 
 export function findInvalidEvents({ mailbox: { invalid } }: Decider): Problem | undefined {
   const [message] = invalid.values()
   if (message === undefined) return undefined
-  return { key: '', sentence: message, kind: 'events', events: [...invalid.keys().take(100)] }
+  return { key: '', message, kind: 'events', events: [...invalid.keys().take(100)] }
 }

@@ -102,7 +102,7 @@ export class Steps {
         key: operation.key,
         undoKey: key,
       })
-      problems.set(key, { key, sentence: message, kind: 'step' })
+      problems.set(key, { key, message, kind: 'step' })
     } else if (outcome === undefined || operation.undoAttempts.at(-1)!.isRetryQueued)
       this.#ready.set(key, operation)
     else if (outcome.incident !== undefined) this.#awaitRepair(operation, outcome)
@@ -214,7 +214,7 @@ export class Steps {
     const origin = attempts.findLast((one) => one.outcome?.cause === cause && one.outcome?.stack)
     this.#agenda.problems.set(key, {
       key,
-      sentence: messageCatalog.format(isMistake ? 'workflow.stepMistake' : code, { key, error }),
+      message: messageCatalog.format(isMistake ? 'workflow.stepMistake' : code, { key, error }),
       kind: 'step',
       cause: cause && `${labelOf(key)} ${cause}`,
       stack: origin?.outcome!.stack,

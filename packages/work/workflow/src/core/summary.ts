@@ -63,7 +63,7 @@ export interface WorkflowResult {
 
 /** Returns what the report adds to the status and the reason. */
 export function describeReport({ report }: WorkflowResult): string | undefined {
-  return report?.kind === 'failed' ? undefined : report?.sentence
+  return report?.kind === 'failed' ? undefined : report?.message
 }
 
 /** Leaves out open operations, and then events, until the text has at most `maxLength` characters. */

@@ -83,7 +83,7 @@ async function replayHistory(
       if (history.entryCount % entriesPerTurn === 0) await setImmediate()
     }
   } catch (error) {
-    return problemWithFormat(error).sentence
+    return problemWithFormat(error).message
   }
   // The function must not get an input that its schema has refused.
   const hasFailedAtOnce = history.close?.how === 'failed' && history.operations.size === 0
@@ -103,7 +103,7 @@ async function replayHistory(
   })
   replay.execution.queries = handlers
   await replay.catchUp(true)
-  return replay.mismatch?.sentence ?? compareEndings(history, replay)
+  return replay.mismatch?.message ?? compareEndings(history, replay)
 }
 
 /** Code that stops short of the recorded end would answer with an earlier state. */

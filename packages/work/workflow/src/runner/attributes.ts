@@ -42,7 +42,7 @@ export async function storeAttributes(
     )
       throw error
     const kind = error.code === 'SETTEE_JOB_REFUSED' ? 'format' : 'bug'
-    execution.ending = { how: 'postponed', problem: { key: '', kind, sentence: error.message } }
+    execution.ending = { how: 'postponed', problem: { key: '', kind, message: error.message } }
   }
 }
 

@@ -47,7 +47,7 @@ for (const [name, field, first, next, options, expected] of [
         },
         { schema, payload, generation },
       )
-      if (expected instanceof RegExp) return assert.match(instance.fault!.sentence, expected)
+      if (expected instanceof RegExp) return assert.match(instance.fault!.message, expected)
       payload = instance.history.close!.value!
     }
     assert.deepEqual(seen.slice(1), [expected, expected])

@@ -25,7 +25,7 @@ export function judgeEnding(ending: FunctionEnding, history: History): EntryData
       return {
         key: '',
         kind: 'bug',
-        sentence: message,
+        message,
         cause: causeOf(ending.error),
         stack: stackOf(ending.error),
       }
@@ -73,7 +73,7 @@ function pastPivot(
   return {
     key: key ?? (isStep ? last.key : ''),
     kind: 'step',
-    sentence: message,
+    message,
     errorCode: causeOf(error),
   }
 }

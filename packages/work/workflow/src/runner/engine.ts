@@ -1,5 +1,5 @@
 /** The decisions of a workflow, for the run loop: it records what has arrived, and lets the function run. */
-import { encodeProblem, type Problem } from '@settee/durable/internal/core'
+import { toStoredForm, encodeProblem, type Problem } from '@settee/durable/internal/core'
 import {
   awaitNewCode,
   emptyBatch,
@@ -233,7 +233,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     const wakeAt = hasWork
       ? this.#channel.confirmedAt
       : Math.max(Math.min(Math.ceil(dueAt), never), 1)
-    const waiting = { ...checkpoint, wakeAt, trouble: encodeProblem(problem) }
+    const waiting = { ...checkpoint, wakeAt, problemJson: encodeProblem(problem) }
     const needsCode =
       fault !== undefined || (this.#claims?.problem ?? problem)?.awaitsNewCode === true
     return needsCode ? awaitNewCode(this.#channel, waiting, problem!) : waiting
@@ -248,7 +248,12 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     )
     const problem = findUnusedEvents(this.#instance)
     if (problem === undefined) return { ...checkpoint, result }
-    this.#channel.log('warn', `the workflow has ended, but ${problem.sentence}`)
-    return { ...checkpoint, result, wakeAt: never, trouble: endedProblem(problem) }
+    this.#channel.log('warn', `the workflow has ended, but ${problem.message}`)
+    return {
+      ...checkpoint,
+      result,
+      wakeAt: never,
+      problemJson: endedProblem(toStoredForm(problem)),
+    }
   }
 }

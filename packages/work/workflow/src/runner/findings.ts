@@ -122,7 +122,7 @@ export class Findings {
 
   #describeForgotten(operation: Operation): Finding {
     const message = messageCatalog.format('workflow.notAwaited', { key: operation.key })
-    return { ...this.#describe('leftEffect', operation), sentence: message }
+    return { ...this.#describe('leftEffect', operation), message }
   }
 
   #listFailures(): Finding[] {
@@ -166,7 +166,7 @@ export class Findings {
       return { ...describeError(kind, key, this.#errorOf(operation)), since }
     const effect = isInDoubt(operation) ? 'workflow.leftInDoubt' : 'workflow.leftEffect'
     const code = begin.kind === 'wait' ? 'workflow.leftEvent' : effect
-    return { kind, key, cause: labelOf(key), sentence: messageCatalog.format(code, { key }), since }
+    return { kind, key, cause: labelOf(key), message: messageCatalog.format(code, { key }), since }
   }
 
   #errorOf(operation: Operation): Error {
@@ -186,8 +186,8 @@ export function combineFindings([first, ...rest]: readonly Finding[]): Report | 
   if (keys.length === 0) return report
   const more = keys.length > maxListedKeys ? ` (+${keys.length - maxListedKeys})` : ''
   const names = keys.slice(0, maxListedKeys).join(', ') + more
-  const message = messageCatalog.format('workflow.alsoCheck', { error: first.sentence, names })
-  return { ...report, sentence: message }
+  const message = messageCatalog.format('workflow.alsoCheck', { error: first.message, names })
+  return { ...report, message }
 }
 
 function isInDoubt({ mayHaveEffect, outcome, isUndone }: Operation): boolean {
@@ -205,7 +205,7 @@ function describeError(
     kind,
     key,
     cause: `${labelOf(key)} ${causeOf(thrown)}`.trim(),
-    sentence: message,
+    message,
     since: 0,
   }
 }

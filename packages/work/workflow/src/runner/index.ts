@@ -97,7 +97,7 @@ function findLostCompensation(instance: Instance): Problem | undefined {
     if (!begin.hasCompensation || !mayHaveEffect || isUndone || instance.hasCompensation(operation))
       continue
     const message = `step "${key}" may have taken effect, but the code has no compensation for it any more`
-    return { key, kind: 'mismatch', sentence: message }
+    return { key, kind: 'mismatch', message }
   }
   return undefined
 }

@@ -417,7 +417,7 @@ export class Instance implements Host {
       ? ({ is: 'close', how: 'cancelled' } as const)
       : ending && judgeEnding(ending, history)
     if (ending?.how === 'bug' && !this.#isBugLogged) this.driver.log('warn', ending.error)
-    if (verdict !== undefined && 'sentence' in verdict) {
+    if (verdict !== undefined && !('is' in verdict)) {
       this.#obstacle = verdict
       return
     }

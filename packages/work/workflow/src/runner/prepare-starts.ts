@@ -28,7 +28,7 @@ export async function prepareStarts(
     } catch (error) {
       // The reply to the effect brings this refusal to the code.
       if (isSetteeError(error, accessDeniedCode)) return undefined
-      return { key: '', kind: 'format', sentence: `"${key}" has to wait: ${messageOf(error)}` }
+      return { key: '', kind: 'format', message: `"${key}" has to wait: ${messageOf(error)}` }
     }
   }
   const starts = requests.filter(needsPreparation)

@@ -170,7 +170,7 @@ export class Replay {
     this.mismatch = {
       key,
       kind: 'mismatch',
-      sentence: messageCatalog.format('workflow.mismatch', { error: this.#difference }),
+      message: messageCatalog.format('workflow.mismatch', { error: this.#difference }),
     }
   }
 }

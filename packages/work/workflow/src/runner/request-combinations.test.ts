@@ -67,7 +67,7 @@ test('a caller gets no refusal if the child of the handler turns out to have pai
   await run.end('check#1', 'failed')
   await run.endChild('child(payout)#1', { status: 'succeeded', pivot: 'pay#1' })
   assert.deepEqual(answersOf(run), [])
-  assert.match(run.instance.problem.sentence, /pivot "child\(payout\)#1" cannot be undone/)
+  assert.match(run.instance.problem.message, /pivot "child\(payout\)#1" cannot be undone/)
 })
 
 test('a handler that waits for a request behind it is reported, once nothing else can happen', async () => {
@@ -83,7 +83,7 @@ test('a handler that waits for a request behind it is reported, once nothing els
   await run.advance(60_000)
   assert.equal(run.instance.problem, undefined)
   await run.send({ event: 'closed' })
-  assert.match(run.instance.problem?.sentence, /"tip"/)
+  assert.match(run.instance.problem?.message, /"tip"/)
 })
 
 test('a request that waits because a handler delays continueAsNew is reported', async () => {
@@ -99,7 +99,7 @@ test('a request that waits because a handler delays continueAsNew is reported', 
   await ask(run, approve)
   assert.deepEqual([run.instance.problem, run.instance.wakeAt], [undefined, 60_001])
   await run.advance(60_000)
-  assert.match(run.instance.problem.sentence, /"approve"/)
+  assert.match(run.instance.problem.message, /"approve"/)
   await run.advance(86_400_000)
   assert.deepEqual([run.instance.problem, run.instance.history.close.how], [undefined, 'continued'])
 })

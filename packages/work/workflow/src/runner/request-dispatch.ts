@@ -78,7 +78,7 @@ export class RequestDispatch implements RequestPort {
     // Short generations would otherwise pass a request on for ever.
     const startedAt = this.#host.identity.generation === 0 ? history.start!.at : signal.at
     const at = (idle?.activeAt ?? Math.max(signal.at, startedAt)) + stallMs
-    return { at, problem: { key: '', sentence: message, awaitsNewCode: true, ...kind } }
+    return { at, problem: { key: '', message, awaitsNewCode: true, ...kind } }
   }
 
   /** The handler that delays the function's end may be waiting for this very request. */
@@ -89,7 +89,7 @@ export class RequestDispatch implements RequestPort {
     const signal = signals[index]!
     const message = messageCatalog.format('workflow.shutOut', { name: nameOfRequest(signal) })
     const at = Math.max(signal.at, history.start!.at) + stallMs
-    return { at, problem: { key: '', kind: 'bug', sentence: message, awaitsNewCode: true } }
+    return { at, problem: { key: '', kind: 'bug', message, awaitsNewCode: true } }
   }
 
   #findUnhandled(): number | undefined {

@@ -267,7 +267,7 @@ for (const [body, message] of [
   [(flow) => flow.waitUntil(new Date(0)), /sleepUntil/],
 ])
   test(`a wrong use is an incident: ${message.source}`, async () => {
-    assert.match((await drive(body)).instance.problem.sentence, message)
+    assert.match((await drive(body)).instance.problem.message, message)
   })
 
 test('a retry of a timeout starts the block again, with a new deadline and new keys', async () => {

@@ -123,7 +123,7 @@ export class StepClaims {
       error: why,
     })
     const cause = `limit ${limit.name}`
-    this.problem = { key: step, kind: 'step', cause, sentence: message, awaitsNewCode: true }
+    this.problem = { key: step, kind: 'step', cause, message, awaitsNewCode: true }
     this.#pause(refusalPauseMs)
   }
 

@@ -20,7 +20,7 @@ import { addRows } from './stored-rows.ts'
 /** A follow-up job inherits the payload, which `apply` would not have after a wake. */
 export function canEvict({ phase, memory, job }: Firing): boolean {
   if (phase !== 'deferred') return false
-  return memory === undefined || (memory.trouble === '' && job.policy.next.length === 0)
+  return memory === undefined || (memory.problemJson === '' && job.policy.next.length === 0)
 }
 
 export function evict(state: State, content: Content<'evict'>): number {

@@ -23,7 +23,13 @@ import type { Timetable } from '../../../src/core/timing.ts'
 import type { Profile } from '../../../src/protocol/worker-api.ts'
 import type { Checkpoint } from '../../../src/protocol/durable.ts'
 
-export const emptyCheckpoint: Checkpoint = { from: 0, entries: [], seen: 0, wakeAt: 0, trouble: '' }
+export const emptyCheckpoint: Checkpoint = {
+  from: 0,
+  entries: [],
+  seen: 0,
+  wakeAt: 0,
+  problemJson: '',
+}
 const noMiss = { mustQueue: false, missedCount: 0, missedFrom: 0, missedTo: 0 }
 
 export function every(ms: number): Timetable {
@@ -209,7 +215,7 @@ export function liveDurably(): Core {
   const run = core.start(core.call('ship@1'))
   core.signal(run.firing, 's')
   core.save(run, { entries: ['a', 'b'] })
-  core.save(run, { from: 2, entries: ['é'], seen: 1, wakeAt: 5000, trouble: 'why' })
+  core.save(run, { from: 2, entries: ['é'], seen: 1, wakeAt: 5000, problemJson: 'why' })
   core.end(run)
   return core
 }

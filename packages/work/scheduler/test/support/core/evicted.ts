@@ -35,7 +35,7 @@ export function liveEvicted(): Core {
   const { offset: run, token } = core.start(core.state.firings.get(3)!)
   // prettier-ignore
   core.apply('append', {
-    run, token, from: 0, entries: ['x'], seen: 0, wakeAt: 0, trouble: '', summary: undefined, result: undefined,
+    run, token, from: 0, entries: ['x'], seen: 0, wakeAt: 0, problemJson: '', summary: undefined, result: undefined,
     effects: [{ kind: 'signal', tag: 'd', job, id: 'b', signalId: 'u', text: 'v', isAction: false }],
     limits: { maxUnseen: 9, maxLength: 900 },
   })

@@ -30,7 +30,7 @@ export function liveLong(): Core {
     { kind: 'refuse', reply: { tag: 'e', kind: 'denied', result: 'no' } },
     { kind: 'continue', job, payload: '[3]', stageKey: stage('k', 'é'), carriedCount: 1, carryFrom: 2 },
   ]
-  const progress = { seen: 2, wakeAt: 0, trouble: '', summary: 'sum', result: undefined }
+  const progress = { seen: 2, wakeAt: 0, problemJson: '', summary: 'sum', result: undefined }
   core.apply('append', { run, token, from: 0, entries: ['x'], ...progress, effects, limits })
   core.cancel(core.state.firings.get(2)!)
   // prettier-ignore
