@@ -94,13 +94,13 @@ const pureEntries: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Files in `src/core/` are pure: at run time they load only kit and files that are pure as well,
+ * Files in a `core/` of `src/` are pure: at run time they load only kit and files that are pure as well,
  * and they name no clock, timer or randomness. Types may come from anywhere below.
  */
 export function checkPureCores(repository: Repository): Problem[] {
   const problems: Problem[] = []
   const waiting = codeFiles(repository).filter(
-    (path) => /\/src\/core\//.test(path) && !isTestFile(path),
+    (path) => /\/src\/(.+\/)?core\//.test(path) && !isTestFile(path),
   )
   const seen = new Set(waiting)
   for (let path = waiting.shift(); path !== undefined; path = waiting.shift()) {

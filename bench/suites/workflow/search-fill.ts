@@ -6,7 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { AppContext } from '@settee/boot'
 import { openRowStore } from '@settee/boot/internal/tables'
-import { withAttributes } from '@settee/scheduler/internal/long-history'
+import { withAttributes } from '@settee/scheduler/internal/histories'
 import {
   callName,
   schedulerOf,
@@ -16,7 +16,7 @@ import {
 import { indexAttributes } from '../../../packages/work/scheduler/src/core/attributes.ts'
 import { headOf } from '../../../packages/work/scheduler/src/core/eviction/head.ts'
 import { makeFiring } from '../../../packages/work/scheduler/src/core/firings.ts'
-import { makeLong } from '../../../packages/work/scheduler/src/core/long-history.ts'
+import { makeWorkflow } from '../../../packages/work/scheduler/src/histories/core/history.ts'
 import { Backlog, type State } from '../../../packages/work/scheduler/src/core/state.ts'
 import { rowKeyOf } from '../../../packages/work/scheduler/src/server/eviction/ports.ts'
 import {
@@ -41,7 +41,7 @@ export async function fill(
   const create = (i: number): Firing => {
     const trace = withAttributes('', { customer: `customer-${i % customerCount}` })
     const content = { key: `order-${i}`, payload, trace }
-    return makeLong(makeFiring(++state.lastFiringId, job, 'call', Date.now(), content), {})
+    return makeWorkflow(makeFiring(++state.lastFiringId, job, 'call', Date.now(), content), {})
   }
   for (let first = 0; first < size; first += batchSize) {
     const firings = Array.from({ length: batchSize }, (_, i) => create(first + i))

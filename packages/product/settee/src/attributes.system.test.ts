@@ -117,7 +117,7 @@ it('a replay stores nothing again, and a child has only its own attributes', asy
   })
   await using test = await open(orchestrate(parent))
   await test.advance(500)
-  const { mock } = t.mock.method(test.scheduler.longHistories, 'setAttributes')
+  const { mock } = t.mock.method(test.scheduler.histories, 'setAttributes')
   await test.start(parent, undefined, { id: 'p' })
   await test.advance(500)
   const count = mock.callCount()

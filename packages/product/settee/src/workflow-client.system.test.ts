@@ -49,7 +49,7 @@ async function open() {
         }),
         /roll back/,
       ),
-    stagedCount: () => schedulerOf(test.controlPlane.context).state.long?.staged.size,
+    stagedCount: () => schedulerOf(test.controlPlane.context).state.histories?.staged.size,
   }
 }
 

@@ -70,8 +70,8 @@ describe('a workflow', () => {
     await fixture.client.signalWithStart(workflow, id, go, undefined, {})
     await fixture.deploy(t, [workflow])
     await fixture.suspendedAt(workflow, 'sleep()#1')
-    const { memory } = await fixture.firingOf(workflow)
-    assert.ok(memory!.wakeAt > fixture.test.clock.now() + 29 * day)
+    const { history } = await fixture.firingOf(workflow)
+    assert.ok(history!.wakeAt > fixture.test.clock.now() + 29 * day)
   })
 
   it('continues the trace in steps and children, and keeps its function out of any unit of work', async (t) => {
@@ -254,7 +254,7 @@ describe('a failure of a workflow', () => {
     assert.equal(await fixture.act(workflow, { order: 'cancel', key: 'wire#1' }), undefined)
     assert.equal(await fixture.ending(workflow), 'cancelled: ')
     await fixture.client.start(workflow, true, { id: 'raced' })
-    await until(async () => (await fixture.firingOf(workflow, 'raced')).memory!.problemJson)
+    await until(async () => (await fixture.firingOf(workflow, 'raced')).history!.problemJson)
     assert.deepEqual(did, ['hold', 'undo hold hold', 'hold'])
     latch.fail(refuse('declined'))
     assert.equal(await fixture.ending(workflow, 'raced'), 'compensated: no')

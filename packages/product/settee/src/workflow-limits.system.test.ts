@@ -29,8 +29,8 @@ async function occupy(t: TestContext, limit: Limit): Promise<() => void> {
 /** Waits until the workflow is suspended, and its summary names the limit. */
 async function untilQueued(workflow: Workflow, { name }: Limit, key = id): Promise<void> {
   await soon(async () => {
-    const { phase, memory } = await fixture.firingOf(workflow, key)
-    return phase === 'deferred' && memory!.summary!.includes(`"limit":"${name}"`)
+    const { phase, history } = await fixture.firingOf(workflow, key)
+    return phase === 'deferred' && history!.summary!.includes(`"limit":"${name}"`)
   })
 }
 

@@ -213,7 +213,7 @@ it('code that does not match gives no answer, and a worker with matching code is
     await assert.rejects(read(original), refusal('UNAVAILABLE', 'mismatch'))
   }
   await fixture.deploy(t, [original])
-  const { inspections } = fixture.scheduler.longHistories
+  const { inspections } = fixture.scheduler.histories
   await until(() => inspections.listWorkers('workflow:changing@1').length === 3)
   for (let i = 0; i < 3; i++) assert.deepEqual(await read(original), ['a'])
 })
@@ -250,7 +250,7 @@ it('a history that exceeds a frame is read in pages, also from the archive', asy
   assert.deepEqual(await read(cart), ['a', 'b', 'c'])
   await add(cart, 'return')
   await fixture.client.result(cart, id)
-  assert.equal((await fixture.firingOf(cart)).memory!.isTrimmed, true)
+  assert.equal((await fixture.firingOf(cart)).history!.isTrimmed, true)
   assert.deepEqual(await read(cart), ['a', 'b', 'c', 'return'])
 })
 

@@ -91,7 +91,7 @@ describe('requests', () => {
     await fixture.deploy(t, [sum])
     await proceed(sum)
     assert.equal(await send(sum, 2, 'c'), 7)
-    assert.equal((await fixture.firingOf(sum)).memory!.generation, 1)
+    assert.equal((await fixture.firingOf(sum)).history!.generation, 1)
     await repeat()
     await fixture.client.cancel(sum, id)
     await fixture.ending(sum)
@@ -206,7 +206,7 @@ describe('requests', () => {
     await fixture.client.start(workflow, 0, { id })
     const counts = Array.from({ length: 20 }, (_, i) => i + 1)
     assert.deepEqual(await Promise.all(counts.map(() => send(workflow, 1))), counts)
-    assert.equal((await fixture.firingOf(workflow)).memory!.generation, 2)
+    assert.equal((await fixture.firingOf(workflow)).history!.generation, 2)
   })
 
   it('keeps invalid requests out of the history, and checks again in the worker', async (t) => {
@@ -329,7 +329,7 @@ describe('requests under faults and limits', () => {
     await hasSignals(workflow, 2)
     await proceed(workflow)
     assert.equal(await answer, 4)
-    assert.equal((await fixture.firingOf(workflow)).memory!.problemJson, '')
+    assert.equal((await fixture.firingOf(workflow)).history!.problemJson, '')
     await fixture.test.jump(61_000)
     assert.equal((await fixture.problemOf(workflow)).kind, 'events')
     assert.equal(await fixture.act(workflow, { order: 'dismiss' }), undefined)

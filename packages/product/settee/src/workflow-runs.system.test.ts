@@ -98,7 +98,7 @@ it('keys and child ids differ between runs, whatever remembers the earlier ones'
   forgetEnded(test)
   assert.equal(await runOnce(ada), 4)
   forgetEnded(test)
-  schedulerIn(test).longHistories.runs.findArchived = undefined
+  schedulerIn(test).histories.runs.findArchived = undefined
   assert.deepEqual([await runOnce(ada), await runOnce(ada)], [1, 2])
   assert.equal(new Set(names).size, 24)
 })

@@ -17,7 +17,7 @@ function setLimits(t: TestContext, changes: Partial<typeof fixture.scheduler.lim
   t.after(() => void Object.assign(limits, earlier))
 }
 
-const usedBytes = (): number => fixture.scheduler.state.long!.sizeBytes
+const usedBytes = (): number => fixture.scheduler.state.histories!.sizeBytes
 
 it('the outcome of a step is recorded although the reserve was used up while it ran', async (t) => {
   const latch = createLatch()
@@ -60,7 +60,7 @@ it('a large signal whose workflow ends before the commit is kept whole for an op
   })
   await committed
   const { state } = fixture.scheduler
-  await fixture.advanceUntil(() => state.long!.staged.size === 0)
+  await fixture.advanceUntil(() => state.histories!.staged.size === 0)
   const kept = [...state.firings.values()].filter(({ job }) => /undelivered.*brief/.test(job.name))
   assert.deepEqual(JSON.parse(kept.map(({ payload }) => payload).join('')), {
     event: 'go',

@@ -2,7 +2,7 @@
 import type { AppContext } from '@settee/boot/internal'
 import { messageOf } from '@settee/kit/internal'
 import { linkOf } from './client/link.ts'
-import { readCostBytes } from './client/long-link.ts'
+import { readCostBytes } from './histories/client/link.ts'
 import { inspectionExchanges, inspectionWaitMs } from './protocol/inspections.ts'
 import type { Ticket } from './protocol/worker-api.ts'
 import { workerOf } from './shared-worker.ts'

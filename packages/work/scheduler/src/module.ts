@@ -17,7 +17,7 @@ import {
 import * as v from 'valibot'
 import { incidentDelayMs } from './admin/status.ts'
 import { jobApi } from './api.ts'
-import { defaultEvictionLimits, defaultLimits, defaultLongLimits } from './core/limits.ts'
+import { defaultEvictionLimits, defaultLimits, defaultHistoryLimits } from './core/limits.ts'
 import { incidentCombiners, JobMonitor } from './admin/monitor.ts'
 import type { Admin } from './admin/routing.ts'
 import { parseJobName } from './protocol/job-name.ts'
@@ -33,17 +33,17 @@ export { makeEndedFiring } from './core/ended-firing.ts'
 export { copyErased, isErased, type Remains } from './core/erase.ts'
 export { endedCompleteSince, endedFiringsOf } from './core/ended-lists.ts'
 export { countReports } from './core/reports.ts'
-export { findLatestRun } from './core/run-numbers.ts'
-export { readRunFacts, type RunFacts } from './protocol/runs.ts'
-export { findAnswer } from './core/request-ids.ts'
-export { resolveText } from './core/staging.ts'
+export { findLatestRun } from './histories/core/run-numbers.ts'
+export { readRunFacts, type RunFacts } from './histories/protocol/runs.ts'
+export { findAnswer } from './histories/core/request-ids.ts'
+export { resolveText } from './histories/core/staging.ts'
 export { shortageOf } from './core/limits.ts'
 export { callName, splitCallName } from './core/call-ids.ts'
 export { hasSignal, isOver } from './core/history.ts'
 export { inspectionWaitMs } from './protocol/inspections.ts'
 export { formatJobName, isSaga, parseJobName } from './protocol/job-name.ts'
 export { partitionOfFiring } from './core/partitions/state.ts'
-export { isTerminated } from './core/long-signals.ts'
+export { isTerminated } from './histories/core/signals.ts'
 export type { Firing, Job } from './core/state.ts'
 export { isRowError } from './server/eviction/failures.ts'
 export { toOpenItem, type OpenItem } from './server/open-work.ts'
@@ -95,7 +95,7 @@ const settings = {
   },
   'max-history-size': {
     type: 'sizeBytes',
-    default: defaultLongLimits.maxHistoryBytes,
+    default: defaultHistoryLimits.maxHistoryBytes,
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(2 ** 29, 'must be at most 512MiB')),
     summary:

@@ -45,11 +45,11 @@ export function defineWorkflowModule(loadExtension: () => Promise<WorkflowExtens
           return { services: sources.flatMap(({ services }) => services) }
         },
       })
-      instances.monitor.scheduler.longHistories.inspections.serve = async (...request) =>
+      instances.monitor.scheduler.histories.inspections.serve = async (...request) =>
         (queries ??= await import('./queries/serve.ts')).serveClientQuery(instances, ...request)
-      instances.monitor.scheduler.longHistories.runs.findArchived = async (job, id) =>
+      instances.monitor.scheduler.histories.runs.findArchived = async (job, id) =>
         (await import('./admin/runs.ts')).findLatestFacts(instances, job, id)
-      instances.monitor.scheduler.longHistories.requests.findArchived = async (...search) =>
+      instances.monitor.scheduler.histories.requests.findArchived = async (...search) =>
         (await import('./admin/archived-requests.ts')).findArchivedRequest(instances, ...search)
       const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
       return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }

@@ -1,6 +1,6 @@
 /** The options `ifEnded` and `timeoutMs`, which the client and `flow` share. */
 import { hash53, numberOption } from '@settee/kit/internal'
-import type { RunHead } from '@settee/scheduler/internal/long-history'
+import type { RunHead } from '@settee/scheduler/internal/histories'
 import type { WorkflowRunOptions } from './client/client-types.ts'
 import type { Signal } from './core/entries.ts'
 import { badOption, workflowError } from './errors.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import { maxRecordBytes } from '@settee/scheduler/internal/long-history'
+import { maxRecordBytes } from '@settee/scheduler/internal/histories'
 import { decodeError, decodeValue, encodeError, encodeValue, readSignal } from './values.ts'
 
 const values: Record<string, (sizeBytes: number) => unknown> = {

@@ -1,7 +1,7 @@
 /** Converts inputs, results, errors and signals to the texts that a history stores, and back. */
 import { readValue, writeJson, writeValue } from '@settee/bolt/internal'
 import { causesOf, isSetteeError, messageOf, SetteeError } from '@settee/kit/internal'
-import { decodeReply, maxRecordBytes } from '@settee/scheduler/internal/long-history'
+import { decodeReply, maxRecordBytes } from '@settee/scheduler/internal/histories'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { Signal } from './core/entries.ts'
 import { decodeExternalValue, isExternalText } from './external/texts.ts'

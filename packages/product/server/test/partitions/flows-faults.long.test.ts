@@ -66,7 +66,7 @@ test('a transaction starts, signals and cancels work in other partitions', async
       ({ key }) => key,
     )
   await until(() => ended.every((id) => keptKeys().some((key) => key.startsWith(`${id} (ended`))))
-  await until(() => state.long!.staged.size === 0)
+  await until(() => state.histories!.staged.size === 0)
   const incidents = await flows.get<Incident[]>('/system/incidents')
   assert.equal(incidents.filter(({ kind }) => kind === 'undelivered').length, 1)
   await flows.app.stop()

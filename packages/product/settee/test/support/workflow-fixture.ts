@@ -7,7 +7,7 @@ import { writeValue } from '@settee/bolt/internal'
 import type { AppContext, Module } from '@settee/boot'
 import { decodeProblem } from '@settee/durable/internal/core'
 import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
-import { longHistoryOf } from '@settee/scheduler/internal/long-history'
+import { historyLinkOf } from '@settee/scheduler/internal/histories'
 import { schedulerOf } from '@settee/scheduler/internal/module'
 import { until } from '@settee/test-support/until'
 import { createRunner, type RunnerOptions } from '@settee/workflow/internal/runner'
@@ -113,8 +113,8 @@ export class WorkflowFixture {
   async suspendedAt(workflow: Workflow, key: string): Promise<void> {
     await until(
       async () => {
-        const { phase, memory } = await this.firingOf(workflow)
-        const { summary = '' } = memory as { summary?: string }
+        const { phase, history } = await this.firingOf(workflow)
+        const { summary = '' } = history as { summary?: string }
         return phase === 'deferred' && summary.includes(`"${key}"`)
       },
       { intervalMs: 0, what: `the workflow waits at ${key}` },
@@ -122,7 +122,7 @@ export class WorkflowFixture {
   }
 
   async problemOf(workflow: Workflow): Promise<Problem> {
-    const read = async () => (await this.firingOf(workflow)).memory!.problemJson
+    const read = async () => (await this.firingOf(workflow)).history!.problemJson
     return decodeProblem(await this.advanceUntil(read)) as Problem
   }
 
@@ -149,7 +149,7 @@ export function orchestrateWith(
   const create = (ctx: AppContext) => {
     const { clock, random, tracer } = ctx
     const isDraining = () => workerOf(ctx).isDraining
-    const link = longHistoryOf(ctx)
+    const link = historyLinkOf(ctx)
     const options = { workflow, uses: undefined, link, clock, random, tracer, isDraining }
     const run = createRunner({ ...options, ...override(options) })
     return (handled: Parameters<typeof HandledRun.attemptOf>[0]) =>

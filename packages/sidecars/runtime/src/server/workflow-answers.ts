@@ -55,7 +55,7 @@ async function readPage(
   if (firing === undefined) return { absence: 'unknown' }
   if (after !== undefined && after.run !== firing.id) return { absence: 'replaced' }
   await monitor.scheduler.eviction.load(firing)
-  const { entries, signals, result = '' } = firing.memory!
+  const { entries, signals, result = '' } = firing.history!
   const hasHistory = parts === 'history'
   const from: RunCursor = after ?? {
     run: firing.id,
@@ -82,7 +82,7 @@ async function readPage(
 }
 
 function headOf(firing: Firing, entryCount: number): RunHead {
-  const { summary = '', result = '', parent, isTrimmed = false } = firing.memory!
+  const { summary = '', result = '', parent, isTrimmed = false } = firing.history!
   const ending = isTerminated(firing) ? 'terminated' : 'ended'
   return {
     state: isOpen(firing) ? 'open' : ending,

@@ -42,10 +42,10 @@ export async function findRun(
 ): Promise<Firing | undefined> {
   try {
     const live = await peekLive(instances.monitor, workflow, id)
-    const isWhole = live !== undefined && live.memory!.isTrimmed !== true
+    const isWhole = live !== undefined && live.history!.isTrimmed !== true
     const firing = isWhole ? live : await recordingsOf(instances).find({ workflow, id })
     // If the newest run has continued, the archive has lost the one after it.
-    return isErased(firing) || firing.memory!.isContinued === true ? undefined : firing
+    return isErased(firing) || firing.history!.isContinued === true ? undefined : firing
   } catch (error) {
     if (isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) return undefined
     throw error

@@ -1,6 +1,6 @@
 /** Records the actions with which an SDK answers a turn. */
 import { never } from '@settee/scheduler/internal/durable'
-import type { Effect } from '@settee/scheduler/internal/long-history'
+import type { Effect } from '@settee/scheduler/internal/histories'
 import type { Begin, EntryData } from '@settee/workflow/internal/external'
 import { actionOf } from './events.ts'
 import { endWait, recordResult } from './inputs.ts'

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import type { AppContext } from '@settee/boot/internal'
 import { currentContext, isSetteeError, sleep, systemClock } from '@settee/kit/internal'
 import { findNewIdProblem, linkOf } from '@settee/scheduler/internal/durable'
-import { longHistoryOf } from '@settee/scheduler/internal/long-history'
+import { historyLinkOf } from '@settee/scheduler/internal/histories'
 import { daprWorkflow, workflows } from '@settee/workflow/internal'
 import { EncodedText } from '@settee/workflow/internal/external'
 import type { PurgeResponse } from './queries.ts'
@@ -185,7 +185,7 @@ export class WorkflowClient {
   /** Waits a few seconds for the end. The scheduler forgets an ended workflow before the archive does. */
   async #mayHaveEnded({ appId, id }: Identity): Promise<boolean> {
     try {
-      return (await longHistoryOf(this.#ctx).outcome(jobOfApp(appId), id)) !== undefined
+      return (await historyLinkOf(this.#ctx).outcome(jobOfApp(appId), id)) !== undefined
     } catch (error) {
       if (isSetteeError(error, 'SETTEE_JOB_NOT_FOUND')) return true
       throw error

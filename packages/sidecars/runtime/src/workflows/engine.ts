@@ -23,7 +23,7 @@ import type {
   NextAction,
 } from '@settee/durable/internal/runner'
 import { attachReport, never, type Attempt } from '@settee/scheduler/internal/durable'
-import { maxSummaryLength, type LongCheckpoint } from '@settee/scheduler/internal/long-history'
+import { maxSummaryLength, type WorkflowCheckpoint } from '@settee/scheduler/internal/histories'
 import { encodeResult, encodeSummary } from '@settee/workflow/internal/external'
 import type { Operation } from '@settee/workflow/internal/external'
 import { Activities } from './activities.ts'
@@ -47,7 +47,10 @@ const maxWaitMs = 60_000
 const maxFinalLength = 16_384
 
 /** Returns the checkpoint that suspends or ends the firing. */
-export async function runAttempt(options: RunOptions, attempt: Attempt): Promise<LongCheckpoint> {
+export async function runAttempt(
+  options: RunOptions,
+  attempt: Attempt,
+): Promise<WorkflowCheckpoint> {
   const channel = new HistoryChannel(options, attempt)
   const { entries, signals } = await channel.load(0, 0)
   let instance: Instance
@@ -204,7 +207,7 @@ class DaprEngine implements Engine, Calls, CheckpointSource {
     return problem?.awaitsNewCode ? awaitNewCode(this.#channel, checkpoint, problem) : checkpoint
   }
 
-  async #end(): Promise<LongCheckpoint> {
+  async #end(): Promise<WorkflowCheckpoint> {
     const instance = this.#instance
     const { history, result, unsaved, signals } = instance
     const { how, job, value, kept = [] } = history.close!

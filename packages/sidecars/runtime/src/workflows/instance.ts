@@ -8,7 +8,7 @@
  */
 import { Unsaved } from '@settee/durable/internal/runner'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
-import type { Effect } from '@settee/scheduler/internal/long-history'
+import type { Effect } from '@settee/scheduler/internal/histories'
 import { History, readEntry, writeRecord } from '@settee/workflow/internal/external'
 import type {
   Entry,

@@ -129,7 +129,7 @@ test('managing Dapr workflows', async (t) => {
   await t.test('a large result does not wait for the memory that its end frees', async (t) => {
     await start('large', '1'.repeat(1_000_000))
     const turn = await worker.turn('large')
-    limitMemory(t, scheduler.state.long!.sizeBytes)
+    limitMemory(t, scheduler.state.histories!.sizeBytes)
     await turn.answer([done('1'.repeat(40_000))])
     await reach('large', 'COMPLETED')
   })

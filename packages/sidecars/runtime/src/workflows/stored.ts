@@ -1,6 +1,6 @@
 /** Converts Dapr's values to the texts of Settee's workflows, and back. All fields here are stored. */
 import { parseJobName } from '@settee/scheduler/internal/durable'
-import { decodeReply, type Reply } from '@settee/scheduler/internal/long-history'
+import { decodeReply, type Reply } from '@settee/scheduler/internal/histories'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import {
   externalPrefix,

@@ -5,7 +5,7 @@
 import { jobLimits } from '@settee/durable/internal'
 import { callWithContext, messageOf } from '@settee/kit/internal'
 import { HandledRun } from '@settee/scheduler/internal/durable'
-import { LongLink } from '@settee/scheduler/internal/long-history'
+import { HistoryLink } from '@settee/scheduler/internal/histories'
 import { createLink, Worker } from '@settee/scheduler/internal/managed'
 import type { BlockHost } from '../block-host.ts'
 import type { WorkflowClient } from './client.ts'
@@ -60,7 +60,7 @@ export class WorkflowWorker {
       appId,
       namespace: ctx.identity.namespace,
       items: this.items,
-      link: new LongLink(link.caller),
+      link: new HistoryLink(link.caller),
       clock: ctx.clock,
       random: ctx.random,
       turnTimeoutMs: config.limits.appTimeoutMs,

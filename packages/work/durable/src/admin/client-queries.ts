@@ -3,7 +3,7 @@
  * passed a query with an `id` to the partition of that id.
  */
 import { isSetteeError } from '@settee/kit/internal'
-import { readAttributes } from '@settee/scheduler/internal/long-history'
+import { readAttributes } from '@settee/scheduler/internal/histories'
 import { hasSignal, isOver, type Firing } from '@settee/scheduler/internal/module'
 import * as v from 'valibot'
 import { readAttributeFilter } from '../protocol/attributes.ts'
@@ -144,7 +144,7 @@ async function check(
   }
   if (hasSignal(firing, request.signalId)) return { isDuplicate: true }
   if (!isOpen(firing)) return { refusal: { cause: 'ended', message: 'it has ended' } }
-  if (firing.memory!.signalsLength < answers.maxSignalsLength) return {}
+  if (firing.history!.signalsLength < answers.maxSignalsLength) return {}
   const message = `its signals have reached the limit of ${answers.maxSignalsLength} characters`
   return { refusal: { cause: 'full', message } }
 }
@@ -171,7 +171,7 @@ export async function cancel(
   }
   const current = await requireLive(monitor, splitName(firing.job).name, request.id)
   // A signal does not wake a firing whose start is delayed.
-  if (current.phase === 'deferred' && current.memory!.wakeAt === 0)
+  if (current.phase === 'deferred' && current.history!.wakeAt === 0)
     await writer.submit('due', { firing: current.id })
   const hasWorker = isRunning(current) || monitor.hasActiveWorker(current.job)
   const { decision, mayBeRefused } = await examineCancel(current, request.signalId)

@@ -48,7 +48,7 @@ export const findEndedService = defineService(
   'findEnded',
   async (instances, search: Search): Promise<SearchResult> => {
     const { monitor, archive } = instances
-    const { firing, page } = await searchOwn(instances, search, (one) => !one.memory!.isTrimmed)
+    const { firing, page } = await searchOwn(instances, search, (one) => !one.history!.isTrimmed)
     if (firing !== undefined) return { record: encodeRecord(monitor.kind, firing) }
     await requireCertainty(instances, page)
     return { archive: await archive.status() }
@@ -92,12 +92,12 @@ function describeSuccessor(
     return { runNumber: latestRun, mustBeFinal: true }
   if (isFinal(firing, filter)) return undefined
   if (request !== undefined) return { request, mustBeFinal: true }
-  return { runNumber: ownRun, minGeneration: firing.memory!.generation! + 1, mustBeFinal: true }
+  return { runNumber: ownRun, minGeneration: firing.history!.generation! + 1, mustBeFinal: true }
 }
 
 /** Whether the firing has the answer to the filter's request, or else is the last of its run. */
 function isFinal(firing: Firing, { request }: RunFilter): boolean {
-  return request === undefined ? !firing.memory!.isContinued : findAnswer(firing, request) !== ''
+  return request === undefined ? !firing.history!.isContinued : findAnswer(firing, request) !== ''
 }
 
 /** Returns the firing that the scheduler has for the id, or else the one that has ended last. */
@@ -134,15 +134,15 @@ async function findLastEnded(
 }
 
 function isSelected({ monitor }: Instances, firing: Firing, filter: RunFilter): boolean {
-  const { id, scheduledAt, memory } = firing
+  const { id, scheduledAt, history } = firing
   if (filter.runNumber !== undefined && filter.runNumber !== runNumberOf(monitor, firing))
     return false
   if (filter.excluded?.includes(id) === true) return false
   if (filter.request !== undefined && findAnswer(firing, filter.request) === undefined) return false
-  if ((memory!.generation ?? 0) < (filter.minGeneration ?? 0)) return false
+  if ((history!.generation ?? 0) < (filter.minGeneration ?? 0)) return false
   if (filter.mustBeFinal && !isFinal(firing, filter)) return false
-  const { startedAt = scheduledAt, run = id, generation = memory!.generation } = filter
-  return startedAt === scheduledAt && run === id && generation === memory!.generation
+  const { startedAt = scheduledAt, run = id, generation = history!.generation } = filter
+  return startedAt === scheduledAt && run === id && generation === history!.generation
 }
 
 /** @param usesCopy whether a firing in memory may take the place of its record. */

@@ -4,7 +4,7 @@
  * and the archive.
  */
 import type { ArchiveCursor, ArchivePage, TimeRange } from '@settee/boot/internal/archive'
-import { matchesAttributes } from '@settee/scheduler/internal/long-history'
+import { matchesAttributes } from '@settee/scheduler/internal/histories'
 import {
   parseJobName,
   endedFiringsOf,

@@ -1,7 +1,7 @@
 /** Reads the open firings of several jobs in the order of their ids, without their histories. */
 import { setImmediate as turn } from 'node:timers/promises'
 import { MinHeap } from '@settee/kit/internal'
-import type { Attributes } from '@settee/scheduler/internal/long-history'
+import type { Attributes } from '@settee/scheduler/internal/histories'
 import { toOpenItem } from '@settee/scheduler/internal/module'
 import type { Firing, Job, OpenItem, Scheduler } from '@settee/scheduler/internal/module'
 

@@ -10,8 +10,8 @@ import { isArchived } from './lookup.ts'
 
 /** Returns undefined if only the firing's record in the archive can tell. */
 export function runNumberOf({ scheduler: { state } }: Monitor, firing: Firing): number | undefined {
-  const { id, job, key, memory } = firing
-  const { entries, isTrimmed } = memory!
+  const { id, job, key, history } = firing
+  const { entries, isTrimmed } = history!
   const isLatest = state.durables.get(callName(job.name, key))?.id === id
   const known =
     readRunFacts(entries)?.number ?? (isLatest ? findLatestRun(state, job.name, key) : undefined)

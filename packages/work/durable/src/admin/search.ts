@@ -4,7 +4,7 @@ import {
   readAttributes,
   withAttributes,
   type Attributes,
-} from '@settee/scheduler/internal/long-history'
+} from '@settee/scheduler/internal/histories'
 import { readAttributeFilter } from '../protocol/attributes.ts'
 import type { Kind } from '../server/kind.ts'
 import type { Monitor } from '../server/monitor.ts'

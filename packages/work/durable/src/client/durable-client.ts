@@ -10,7 +10,7 @@ import {
   type SetteeError,
 } from '@settee/kit/internal'
 import { checkId, watchWaitMs } from '@settee/scheduler/internal/durable'
-import { checkCall, withAttributes } from '@settee/scheduler/internal/long-history'
+import { checkCall, withAttributes } from '@settee/scheduler/internal/histories'
 import { buildCancellation } from '../core/cancellation.ts'
 import { isErrorCode } from '../core/error-origin.ts'
 import type { SagaEvent } from '../definition/event.ts'

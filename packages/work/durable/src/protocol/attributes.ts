@@ -1,5 +1,5 @@
 /** Checks the attributes that users give, and converts their values to text. */
-import { attributeNamePattern, type Attributes } from '@settee/scheduler/internal/long-history'
+import { attributeNamePattern, type Attributes } from '@settee/scheduler/internal/histories'
 
 /** It is stored and compared as text, so `42`, `42n` and `'42'` are equal. */
 type AttributeValue = string | number | bigint | boolean

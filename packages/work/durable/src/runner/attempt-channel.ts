@@ -8,12 +8,12 @@ import {
   type Random,
 } from '@settee/kit/internal'
 import type { Attempt, Checkpoint } from '@settee/scheduler/internal/durable'
-import type { LongHistoryApi } from '@settee/scheduler/internal/long-history'
+import type { HistoryApi } from '@settee/scheduler/internal/histories'
 import type { Release } from '../core/unrecorded.ts'
 import { AttributeWriter } from './attribute-writer.ts'
 
 export interface ChannelSources {
-  readonly link: Pick<LongHistoryApi, 'listen' | 'setAttributes'>
+  readonly link: Pick<HistoryApi, 'listen' | 'setAttributes'>
   readonly clock: Clock
   readonly random: Random
 }

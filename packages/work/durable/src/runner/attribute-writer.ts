@@ -4,8 +4,8 @@ import {
   keepAttributes,
   readAttributes,
   withAttributes,
-} from '@settee/scheduler/internal/long-history'
-import type { AttributeUpdate } from '@settee/scheduler/internal/long-history'
+} from '@settee/scheduler/internal/histories'
+import type { AttributeUpdate } from '@settee/scheduler/internal/histories'
 import { badOption } from '../errors.ts'
 import { mergeAttributes, type AttributeChanges } from '../protocol/attributes.ts'
 

@@ -1,15 +1,12 @@
 /** Reads and appends to a history for one attempt. Each method returns all signals that it finds. */
 import { encodeJobTrace, type Attempt, type StoredSignal } from '@settee/scheduler/internal/durable'
-import type { LongCheckpoint, LongHistoryApi } from '@settee/scheduler/internal/long-history'
-import type { StoredSummary } from '@settee/scheduler/internal/long-history'
+import type { WorkflowCheckpoint, HistoryApi } from '@settee/scheduler/internal/histories'
+import type { StoredSummary } from '@settee/scheduler/internal/histories'
 import { AttemptChannel, type ChannelSources } from './attempt-channel.ts'
 import { wasStuckAt } from './back-off.ts'
 
 export interface ChannelOptions extends ChannelSources {
-  readonly link: Pick<
-    LongHistoryApi,
-    'append' | 'read' | 'listen' | 'readSummary' | 'setAttributes'
-  >
+  readonly link: Pick<HistoryApi, 'append' | 'read' | 'listen' | 'readSummary' | 'setAttributes'>
 }
 
 export interface Tail {
@@ -53,7 +50,7 @@ export class HistoryChannel extends AttemptChannel {
 
   /** @throws SETTEE_JOB_TOO_LARGE. */
   async append(
-    checkpoint: LongCheckpoint,
+    checkpoint: WorkflowCheckpoint,
     afterPause?: () => void,
   ): Promise<readonly StoredSignal[]> {
     const { link } = this.#options

@@ -1,7 +1,7 @@
-/** Saves the entries of a long history in batches, and builds its checkpoints. */
+/** Saves the entries of a workflow history in batches, and builds its checkpoints. */
 import { isSetteeError, sleep } from '@settee/kit/internal'
 import { never, type StoredSignal } from '@settee/scheduler/internal/durable'
-import type { LongCheckpoint } from '@settee/scheduler/internal/long-history'
+import type { WorkflowCheckpoint } from '@settee/scheduler/internal/histories'
 import { problemWithFormat } from '../core/problem.ts'
 import { encodeProblem, type Problem } from '../core/problem.ts'
 import { awaitNewCode } from './back-off.ts'
@@ -94,7 +94,7 @@ export class HistoryStore implements Store {
     }
   }
 
-  buildCheckpoint(batch: Batch, problem?: Problem): LongCheckpoint {
+  buildCheckpoint(batch: Batch, problem?: Problem): WorkflowCheckpoint {
     const { unsaved } = this.#history
     return {
       from: unsaved.savedCount,
@@ -112,7 +112,7 @@ export class HistoryStore implements Store {
 }
 
 /** Returns the checkpoint for a history that a newer release has written. Rethrows any other error. */
-export function suspendUnreadable(channel: HistoryChannel, error: unknown): LongCheckpoint {
+export function suspendUnreadable(channel: HistoryChannel, error: unknown): WorkflowCheckpoint {
   const { entryCount: from, signalCount: seen } = channel.attempt.start.history!
   const checkpoint = { from, entries: [], seen, wakeAt: never, problemJson: '' }
   return awaitNewCode(channel, checkpoint, problemWithFormat(error))

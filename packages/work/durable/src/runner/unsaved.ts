@@ -1,6 +1,6 @@
 /** The entries that are not known to be durable, with their effects. */
 import { Queue } from '@settee/kit/internal'
-import type { Effect } from '@settee/scheduler/internal/long-history'
+import type { Effect } from '@settee/scheduler/internal/histories'
 
 export interface Batch {
   readonly entries: readonly string[]

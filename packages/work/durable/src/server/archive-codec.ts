@@ -3,7 +3,7 @@
  * is a saga's outline, so it can be shown after its version has been removed.
  */
 import type { RecordCodec, RecordReader, RecordWriter } from '@settee/boot/internal/archive'
-import { keepAttributes, readAttributes } from '@settee/scheduler/internal/long-history'
+import { keepAttributes, readAttributes } from '@settee/scheduler/internal/histories'
 import { makeEndedFiring, type Firing } from '@settee/scheduler/internal/module'
 
 const [idSlot, timeSlot] = [0, 1]
@@ -11,7 +11,7 @@ const [idSlot, timeSlot] = [0, 1]
 /** The fields that a kind stores after the shared ones. */
 export interface CodecExtension {
   /** Returns the entries and signals to store. */
-  historyOf(firing: Firing): Pick<NonNullable<Firing['memory']>, 'entries' | 'signals'>
+  historyOf(firing: Firing): Pick<NonNullable<Firing['history']>, 'entries' | 'signals'>
   write(firing: Firing, writer: RecordWriter): void
   /** Adds the fields to a firing that has the shared ones. */
   read(firing: Firing, reader: RecordReader): void
@@ -40,7 +40,7 @@ export function createCodec(extension?: CodecExtension): RecordCodec<Firing> {
 function writeFiring(
   firing: Firing,
   writer: RecordWriter,
-  { entries, signals }: ReturnType<CodecExtension['historyOf']> = firing.memory!,
+  { entries, signals }: ReturnType<CodecExtension['historyOf']> = firing.history!,
 ): void {
   const { job, endedAt } = firing
   writer.delta(idSlot, firing.id)

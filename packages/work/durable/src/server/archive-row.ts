@@ -49,8 +49,8 @@ export function describeFiring(firing: Firing, { status, why }: Record<'status' 
   return { name, key: firing.key, application: firing.job.policy.app, status, facts }
 }
 
-export function sizeOfFiring({ payload, trace, memory }: Firing): number {
-  const { entriesLength, signalsLength, result = '', rows } = memory!
+export function sizeOfFiring({ payload, trace, history }: Firing): number {
+  const { entriesLength, signalsLength, result = '', rows } = history!
   return (
     2000 +
     trace.length +

@@ -32,7 +32,7 @@ export function createArchive(
     return {
       items: jobs
         .flatMap((job) => endedFiringsOf(state, job))
-        .filter((one) => !one.memory?.isTrimmed),
+        .filter((one) => !one.history?.isTrimmed),
       completeSince: jobs.reduce((at, job) => Math.max(at, endedCompleteSince(state, job)), 0),
     }
   }
@@ -41,7 +41,7 @@ export function createArchive(
     codec: { ...kind.codec, keyOf: ({ key }) => key, erasure: createErasureCodec(kind) },
     layout: kind.layout,
     listRestored,
-    listErasures: () => state.long?.erasures ?? noErasures,
+    listErasures: () => state.histories?.erasures ?? noErasures,
     complete: (firing) => scheduler.eviction.completeEnded(firing),
   })
   scheduler.rowHolders.add(() => archive.unwritten())

@@ -141,7 +141,7 @@ export class Monitor {
   }
 
   *#incidentsOf(job: Job, stuck: readonly Firing[]): Generator<Finding> {
-    const { state, limits, openWork, longHistories } = this.scheduler
+    const { state, limits, openWork, histories } = this.scheduler
     const openCount = openWork.count(job)
     if (openCount === 0) return
     const name = fullNameOf(job)
@@ -151,7 +151,7 @@ export class Monitor {
     const limit = shortageOf(state, limits, job)
     const shortage = limit
       ? `${limit}; raise --job.max-open and --job.max-open-size`
-      : longHistories.describeShortage(job.name)
+      : histories.describeShortage(job.name)
     if (shortage === '') return
     const message = `no new ${this.kind.name} "${name}" can start: ${shortage}`
     yield describeVersion(this.kind, name, { kind: 'full', values: {}, message })

@@ -28,11 +28,11 @@ export function problemOf(firing: Firing): Problem | undefined {
 }
 
 /** Returns the problem of the last checkpoint. Its message may contain secrets. */
-export function reportedProblemOf({ memory, phase }: Firing): Problem | undefined {
+export function reportedProblemOf({ history, phase }: Firing): Problem | undefined {
   // The last checkpoint of a firing that has ended may carry a report, which blocks nothing.
-  if (memory!.problemJson === '' || phase === 'succeeded') return undefined
+  if (history!.problemJson === '' || phase === 'succeeded') return undefined
   try {
-    const problem = decodeProblem(memory!.problemJson)
+    const problem = decodeProblem(history!.problemJson)
     return {
       ...problem,
       key: problem.key.toWellFormed(),

@@ -5,7 +5,7 @@
  */
 import type { Incident } from '@settee/boot/internal'
 import { hash53, oneLine } from '@settee/kit/internal'
-import { stagedRef } from '@settee/scheduler/internal/long-history'
+import { stagedRef } from '@settee/scheduler/internal/histories'
 import { formatJobName, resolveText, type Scheduler } from '@settee/scheduler/internal/module'
 import type { Requests } from '../protocol/queries.ts'
 import type { Kind } from './kind.ts'
@@ -34,7 +34,7 @@ export async function keepUndelivered(
   }
   await Promise.all(parts.map(keepPart))
   if (fullText !== text)
-    await scheduler.longHistories.staging.unstage(job, text.slice(stagedRef('').length))
+    await scheduler.histories.staging.unstage(job, text.slice(stagedRef('').length))
   scheduler.log.error(`a committed signal or cancellation did not reach its ${kind.name}`, {
     [kind.name]: name,
     id,

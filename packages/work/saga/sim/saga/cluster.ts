@@ -43,8 +43,8 @@ export class TestCluster {
     this.#world = world
     this.#sagas = sagas
     this.machine = new Machine(world)
-    this.machine.auditor.onSaved = ({ key, memory }, token) =>
-      this.checkers.get(key)!.onSaved(memory!, token)
+    this.machine.auditor.onSaved = ({ key, history }, token) =>
+      this.checkers.get(key)!.onSaved(history!, token)
     this.#link = new SimulatedLink(world, this.machine, 'caller')
     this.processes = hosts.map((_, host) => this.launch(host))
   }
@@ -137,7 +137,7 @@ export class TestCluster {
       const order = chance.pick(['forward', 'compensate', 'skip', 'skip'])
       await this.#signal(checker, { order, key: checker.problem?.key ?? checker.key })
     }
-    checker.onClosed(firing.memory!.signals)
+    checker.onClosed(firing.history!.signals)
   }
 
   async #dismiss(checker: SagaChecker, firing: Firing): Promise<void> {
@@ -152,11 +152,11 @@ export class TestCluster {
     const world = this.#world
     const signalId = String(++this.#signalCount)
     const text = JSON.stringify({ ...content, signalId })
-    const { memory } = this.machine.auditor.state.durables.get(callName(job, id))!
+    const { history } = this.machine.auditor.state.durables.get(callName(job, id))!
     for (; ; await world.pause(1000)) {
       const code = await codeOf(this.#link.signal({ job, id, signalId, text }))
       if (code !== '' && code !== 'SETTEE_JOB_CONFLICT') continue
-      const kept = memory!.signals.filter((one) => one.text === text)
+      const kept = history!.signals.filter((one) => one.text === text)
       world.trace.add(id, `${text} is answered: ${code || kept[0]?.at}`)
       world.check(
         kept.length === (code === '' ? 1 : 0),

@@ -64,5 +64,5 @@ it('a firing is cancelled if its attempt succeeds after the cancellation, but as
   Object.assign(writer, { decide: cancelFirst })
   await runUntil(() => attempt.ending !== 'running')
   assert.deepEqual([attempt.ending, firing.phase], ['succeeded', 'cancelled'])
-  assert.ok(firing.memory!.wakeAt > 0)
+  assert.ok(firing.history!.wakeAt > 0)
 })

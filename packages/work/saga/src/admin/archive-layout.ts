@@ -36,7 +36,7 @@ export const sagaLayout: TableLayout<Firing> = {
   rowOf(firing) {
     const outcome = outcomeOf(firing)
     const endings = firing
-      .memory!.entries.filter((text) => text.includes('"is":"end"'))
+      .history!.entries.filter((text) => text.includes('"is":"end"'))
       .map(readEntry)
       .filter((entry) => entry?.is === 'end')
     const readResults = () =>
@@ -68,9 +68,9 @@ const keptFields = [
 const messageFields = ['error', 'why', 'refusal']
 
 /** Keeps the steps and events of the log with their times and outcomes, and nothing of their data. */
-export function remainsOfSaga({ memory }: Firing): Remains {
-  const signals = memory!.signals.map(({ at, text }) => ({ at, text: eraseFields(text) }))
-  return { entries: memory!.entries.map(eraseFields), signals, summary: '', result: '' }
+export function remainsOfSaga({ history }: Firing): Remains {
+  const signals = history!.signals.map(({ at, text }) => ({ at, text: eraseFields(text) }))
+  return { entries: history!.entries.map(eraseFields), signals, summary: '', result: '' }
 }
 
 /** An unreadable text becomes empty, and so stays unreadable. */

@@ -30,7 +30,7 @@ function findCancelDecision(firing: Firing, signalId: string): CancelDecision | 
   if (isRunning(firing) && hasPendingCancel(firing, sagaLog)) return undefined
   const key = sagaLog.finalKey(true)
   if (key !== undefined) return refuse('pivot', messageCatalog.format('saga.pastPivot', { key }))
-  const index = firing.memory!.signalIds.indexOf(hash53(signalId))
+  const index = firing.history!.signalIds.indexOf(hash53(signalId))
   if (!sagaLog.processed.has(index)) return undefined
   const entry = sagaLog.entries
     .filter((one) => one.is === 'heard')
@@ -39,8 +39,8 @@ function findCancelDecision(firing: Firing, signalId: string): CancelDecision | 
   return refuse('refused', `its worker refused (${reason})`)
 }
 
-function hasPendingCancel({ memory }: Firing, { processed }: SagaLog): boolean {
-  return memory!.signals.some((signal, index) => !processed.has(index) && isCancellation(signal))
+function hasPendingCancel({ history }: Firing, { processed }: SagaLog): boolean {
+  return history!.signals.some((signal, index) => !processed.has(index) && isCancellation(signal))
 }
 
 function refuse(cause: Refusal['cause'], message: string): CancelDecision {

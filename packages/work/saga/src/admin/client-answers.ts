@@ -34,7 +34,7 @@ function createAnswers({ monitor }: Instances): ClientAnswers {
     async status(name, id) {
       const firing = (await peekLive(monitor, name, id)) ?? (await requireLive(monitor, name, id))
       monitor.scheduler.durables.refuseErased(firing)
-      return isOpen(firing) ? progressOf(firing) : { entries: firing.memory!.entries }
+      return isOpen(firing) ? progressOf(firing) : { entries: firing.history!.entries }
     },
     async awaitsEvent(row, event) {
       const firing = await withHistory(monitor, row)

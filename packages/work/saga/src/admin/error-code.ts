@@ -5,7 +5,7 @@ import { readEntry } from './log-views.ts'
 
 /** That is the newest failure that no later attempt of its step has overcome. */
 export function errorCodeOf({ firing }: Pick<OpenItem, 'firing'>): string | undefined {
-  const texts = firing?.memory!.entries ?? []
+  const texts = firing?.history!.entries ?? []
   if (!texts.some((text) => text.includes('"cause":'))) return undefined
   const endedKeys = new Set<string>()
   for (const text of texts.toReversed()) {

@@ -208,7 +208,7 @@ async function sendEvent(
     key,
     by,
   })!
-  const findIndex = (): number => firing.memory!.signalIds.indexOf(hash53(signalId))
+  const findIndex = (): number => firing.history!.signalIds.indexOf(hash53(signalId))
   // A repeated request gets the outcome of the first one, although the wait has ended by then.
   if (key !== undefined && findIndex() < 0) {
     if (!awaitedEventsOf(firing).some((one) => one.step === key && one.event === event))
@@ -223,7 +223,7 @@ async function sendEvent(
   const index = findIndex()
   const mayBeRefused = key !== undefined || definition.describeSchema(event).hasSchema
   // An early event gets no log entry when a worker has read and accepted it.
-  const isRead = (): boolean => firing.memory!.seen > index
+  const isRead = (): boolean => firing.history!.seen > index
   const isConsumed = mayBeRefused
     ? (await waitForActionOutcome(monitor, firing, index, 0, { isRead })) === 'followed'
     : undefined
@@ -244,14 +244,14 @@ async function requestAction(
   const { durables, writer } = monitor.scheduler
   const firing = await requireLive(monitor, request.saga, request.id)
   if (hasEnded(firing) || isOver(firing)) throw refusalError(messageCatalog.format('saga.ended'))
-  const [job, memory, before] = [firing.job.name, firing.memory!, viewOf(firing).status]
+  const [job, history, before] = [firing.job.name, firing.history!, viewOf(firing).status]
   const key = resolveStep(firing, action, request.step)
   let outcome: ActionResult['outcome'] = monitor.hasActiveWorker(firing.job)
     ? 'followed'
     : 'waiting'
   if (action === 'forward' && key === '') await writer.submit('retry', { job, firing: firing.id })
   else {
-    const [signalId, from] = [randomUUID(), memory.entries.length]
+    const [signalId, from] = [randomUUID(), history.entries.length]
     const value = resultToWrites(firing, key, parseJsonOption(sagaKind, 'result', request.result))
     const text = writeValue({ order: action, key, value, by, signalId })!
     await durables.signal({ job, id: request.id, signalId, text }, true)
@@ -260,7 +260,7 @@ async function requestAction(
     outcome = await waitForActionOutcome(
       monitor,
       firing,
-      memory.signals.findLastIndex((one) => one.text === text),
+      history.signals.findLastIndex((one) => one.text === text),
       from,
     )
   }
@@ -315,7 +315,7 @@ async function waitForActionOutcome(
 ): Promise<ActionResult['outcome']> {
   const { clock, durables } = monitor.scheduler
   for (const untilMs = clock.monotonic() + actionTimeoutMs; ;) {
-    for (const entry of firing.memory!.entries.slice(from).map(readEntry)) {
+    for (const entry of firing.history!.entries.slice(from).map(readEntry)) {
       if (entry?.is !== 'heard' || entry.index !== index) continue
       if (entry.refusal === undefined) return 'followed'
       const error = sanitize(entry.refusal)

@@ -63,17 +63,17 @@ export function inputOf(firing: Firing): string {
 }
 
 /** @param from the index of the first entry. A negative index counts from the end. */
-export function entryViewsOf({ job, memory, scheduledAt }: Firing, from = 0): EntryView[] {
+export function entryViewsOf({ job, history, scheduledAt }: Firing, from = 0): EntryView[] {
   const definition = definitionOf(job)
   let lastAt = scheduledAt
-  return memory!.entries.slice(from).flatMap((text) => {
+  return history!.entries.slice(from).flatMap((text) => {
     const entry = readEntry(text)
     if (entry !== undefined && ('note' in entry || entry.is === 'headerKeys')) return []
     lastAt = entry?.at ?? lastAt
     const state = entry && 'key' in entry ? definition.stateAt(String(entry.key)) : undefined
     return {
       ...unreadableView,
-      ...(entry && toViewFields(entry, memory!.signals)),
+      ...(entry && toViewFields(entry, history!.signals)),
       at: lastAt,
       state: state === undefined ? '' : state.flow + state.name,
     }

@@ -12,7 +12,7 @@ const outcomeCache = new WeakMap<Firing, SagaOutcome>()
 export function outcomeOf(firing: Firing): SagaOutcome {
   if (!outcomeCache.has(firing)) {
     const finishEntry = readEntry(
-      firing.memory!.entries.findLast((one) => one.includes('"is":"finish"')) ?? '',
+      firing.history!.entries.findLast((one) => one.includes('"is":"finish"')) ?? '',
     )
     const fallbackStatus = firing.phase === 'succeeded' ? 'unreadable' : 'abandoned'
     outcomeCache.set(

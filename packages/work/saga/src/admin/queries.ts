@@ -35,7 +35,7 @@ const listService = defineService('list', (instances, request: ListRequest) =>
     const firing = await withHistory(instances.monitor, row)
     if (firing === undefined) return undefined
     const view = { ...viewOf(firing), ...(isArchived(firing) && { isArchived: true }) }
-    if (firing.memory!.entries.length > maxTimelineEntries) await turn()
+    if (firing.history!.entries.length > maxTimelineEntries) await turn()
     return view
   }),
 )

@@ -57,7 +57,7 @@ function summarize(firing: Firing): SagaView {
 
 export function detailOf(monitor: Monitor, firing: Firing): SagaDetail {
   const sagaLog = sagaLogOf(firing)
-  const pendingSignals = firing.memory!.signals.filter(
+  const pendingSignals = firing.history!.signals.filter(
     (_, i) => sagaLog?.processed.has(i) === false,
   )
   return {
@@ -110,15 +110,15 @@ function stepActionsOf(firing: Firing, sagaLog: SagaLog): Offer[] {
 }
 
 /** Returns undefined if any entry is unreadable, because a partial log would mislead. */
-export function sagaLogOf({ memory }: Firing): SagaLog | undefined {
-  const entries = memory!.entries.map(readEntry)
+export function sagaLogOf({ history }: Firing): SagaLog | undefined {
+  const entries = history!.entries.map(readEntry)
   return entries.every((one) => one !== undefined) ? new SagaLog(entries) : undefined
 }
 
-function statusOf({ phase, stop, memory, runs }: Firing, sagaLog?: SagaLog): SagaView['status'] {
+function statusOf({ phase, stop, history, runs }: Firing, sagaLog?: SagaLog): SagaView['status'] {
   if (stop !== '') return 'abandoned'
   if (phase === 'dead') return phase
-  if (memory!.problemJson !== '') return 'troubled'
+  if (history!.problemJson !== '') return 'troubled'
   if (sagaLog === undefined) return 'unreadable'
   if (phase !== 'deferred' && runs[0]?.phase !== 'leased') return 'queued'
   if (sagaLog.turn?.to === 'compensate' || [...sagaLog.slots.keys()].at(-1)?.endsWith(undoSuffix))
@@ -155,7 +155,7 @@ function isWaitingAt(
 }
 
 function buildWait(
-  { job, memory }: Firing,
+  { job, history }: Firing,
   step: string,
   { entered, ending }: Slot,
   since: number,
@@ -169,7 +169,7 @@ function buildWait(
     until: until || null,
   })
   if (ending?.retryMs !== undefined) return wait('retry', since + ending.retryMs)
-  if (ending !== undefined) return wait(memory!.wakeAt === never ? 'person' : 'retry')
+  if (ending !== undefined) return wait(history!.wakeAt === never ? 'person' : 'retry')
   return entered === undefined
     ? wait('call')
     : wait(type === 'sleep' ? type : 'event', entered.until)

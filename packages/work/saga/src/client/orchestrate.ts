@@ -69,7 +69,7 @@ export function orchestrate(
       api: linkOf(ctx),
       // Only a saga with a slow step or with attributes loads this.
       link: limitListens(async () =>
-        (await import('@settee/scheduler/internal/long-history')).longHistoryOf(ctx),
+        (await import('@settee/scheduler/internal/histories')).historyLinkOf(ctx),
       ),
       isDraining: () => holder.worker!.isDraining,
       release: {

@@ -18,7 +18,7 @@ import {
   linkOf,
   type EnqueueTransport,
 } from '@settee/scheduler/internal/durable'
-import { encodePayload } from '@settee/scheduler/internal/long-history'
+import { encodePayload } from '@settee/scheduler/internal/histories'
 import type { Graph, Variables } from '../core/graph.ts'
 import { sagaError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'

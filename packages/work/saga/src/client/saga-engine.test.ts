@@ -7,7 +7,7 @@ import { writeValue } from '@settee/bolt/internal'
 import { refuse, sagaEvent } from '@settee/durable/internal'
 import { createManualClock, createSeededRandom, defineErrors, silentTracer } from '@settee/kit'
 import type { Attempt, Checkpoint, StoredSignal } from '@settee/scheduler/internal/durable'
-import type { LongReceipt } from '@settee/scheduler/internal/long-history'
+import type { HistoryReceipt } from '@settee/scheduler/internal/histories'
 import { shapeOf } from '../core/engine.ts'
 import { sagaError } from '../errors.ts'
 import { packOutline, unpackOutline } from '../job.ts'
@@ -32,7 +32,7 @@ function runnerOf(
     storedSignals: [] as StoredSignal[],
     isAway: false,
     /** By default it brings nothing, so the saga polls. */
-    listen: async (): Promise<LongReceipt | undefined> => undefined,
+    listen: async (): Promise<HistoryReceipt | undefined> => undefined,
     async save(_: number, checkpoint: Checkpoint) {
       if (this.isAway) throw sagaError('SETTEE_SAGA_TIMEOUT', 'a temporary error')
       this.saved.push(checkpoint)
@@ -42,7 +42,7 @@ function runnerOf(
       }
     },
   }
-  const start = { key: 'one', token: 1, memory: { at, entries, signals } }
+  const start = { key: 'one', token: 1, sagaHistory: { at, entries, signals } }
   const attempt = {
     start,
     startMs: clock.monotonic(),

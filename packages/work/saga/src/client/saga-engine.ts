@@ -69,7 +69,7 @@ export async function runSaga(
   attempt: Attempt,
   input: unknown,
 ): Promise<void> {
-  const { at, entries, signals } = attempt.start.memory!
+  const { at, entries, signals } = attempt.start.sagaHistory!
   const channel = new AttemptChannel(options, attempt, at)
   const loaded = loadLog(options.graph, entries)
   attempt.checkpoint =
@@ -145,7 +145,7 @@ class SagaEngine implements Engine {
     this.#release = release && channel.dateRelease(release)
     this.#input = input
     this.#sagaLog = sagaLog
-    this.#addSignals(attempt.start.memory!.signals)
+    this.#addSignals(attempt.start.sagaHistory!.signals)
     if (sagaLog.entries.length === 0 && needsHeaderKeys(options.graph)) {
       sagaLog.add({ is: 'start', shape: shapeOf(options.graph), at: channel.entryTime })
       sagaLog.add({ is: 'headerKeys', at: channel.entryTime })

@@ -32,7 +32,7 @@ export class SagaStore implements Store {
   #savedProblem = ''
 
   constructor(options: StoreOptions, sagaLog: SagaLog) {
-    const { entries, signals } = options.channel.attempt.start.memory!
+    const { entries, signals } = options.channel.attempt.start.sagaHistory!
     this.notes = new SagaNotes(sagaLog, entries)
     this.seenCount = signals.length
     this.savedLength = lengthOfEntries(entries)

@@ -59,7 +59,7 @@ export class RandomSaga {
     const renamed = isRenamed ? { ...this.#graph, ...renameSteps(this.#graph) } : this.#graph
     return (run) => {
       const attempt = HandledRun.attemptOf(run)
-      const graph = attempt.start.memory!.entries.length > 0 ? renamed : this.#graph
+      const graph = attempt.start.sagaHistory!.entries.length > 0 ? renamed : this.#graph
       return runSaga({ ...options, uses, graph }, attempt, run.payload)
     }
   }

@@ -70,18 +70,18 @@ export class SagaChecker {
   }
 
   onSaved(
-    memory: Pick<Checkpoint, 'entries' | 'problemJson'> & { signals: readonly StoredSignal[] },
+    history: Pick<Checkpoint, 'entries' | 'problemJson'> & { signals: readonly StoredSignal[] },
     token: number,
   ): void {
-    this.#signals = memory.signals.map(({ at, text }) => ({ ...(readValue(text) as Signal), at }))
-    for (const text of memory.entries.slice(this.entryCount)) {
+    this.#signals = history.signals.map(({ at, text }) => ({ ...(readValue(text) as Signal), at }))
+    for (const text of history.entries.slice(this.entryCount)) {
       this.#world.trace.add(this.id, `${token} saves ${text}`)
       this.#read(readValue(text) as Entry, token)
     }
-    this.entryCount = memory.entries.length
-    const stored = decodeProblem(memory.problemJson || '{}') as Problem & { report?: Report }
+    this.entryCount = history.entries.length
+    const stored = decodeProblem(history.problemJson || '{}') as Problem & { report?: Report }
     const isOnlyReport = stored.report !== undefined && stored.events === undefined
-    this.problem = memory.problemJson === '' || isOnlyReport ? undefined : stored
+    this.problem = history.problemJson === '' || isOnlyReport ? undefined : stored
     if (stored.report !== undefined)
       this.#check(this.#hasFailedUnknown(), 'a reported failure is real')
     if (this.problem !== undefined)

@@ -2,7 +2,7 @@
 import type { Command, Content } from '../../src/core/commands.ts'
 import type { Firing, State } from '../../src/core/state.ts'
 import type { StoredSignal } from '../../src/protocol/durable.ts'
-import { decodeReply } from '../../src/protocol/long-history.ts'
+import { decodeReply } from '../../src/histories/protocol/history.ts'
 import { entryOf, idOfSignal, jobs, payloadOf, signalOf } from './contents.ts'
 import type { World } from './world.ts'
 

@@ -176,9 +176,9 @@ export class Leader {
         firing)
     }
     if (whole === undefined || this.status !== 'leading') return
-    const { key, payload, memory } = whole
+    const { key, payload, history } = whole
     if (!lostUntilMs.has(firing.id))
-      checker.checkContents({ ...memory!, key, payload, generation: memory!.generation ?? 0 })
+      checker.checkContents({ ...history!, key, payload, generation: history!.generation ?? 0 })
     checker.facts.unarchived.delete(firing.id)
     this.#unarchived.delete(firing)
   }

@@ -5,7 +5,7 @@ import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'command-before-row': ['server/eviction/evictor', "await failures.watch('write', store.put(rows))", "void failures.watch('write', store.put(rows)).catch(() => {})"],
   'evicts-despite-change': ['core/eviction/transitions', 'if (firing === undefined || !canEvict(firing) || dueAtOf(firing) !== dueAt) return 0', 'if (firing === undefined) return 0', { knownSeeds: [17] }],
-  'forgets-signal-ids': ['core/eviction/head', '[] : [...memory.signalIds]', '[] : []'],
+  'forgets-signal-ids': ['core/eviction/head', '[] : [...history.signalIds]', '[] : []'],
   'starts-before-load': ['server/eviction/eviction', 'return this.#reader.isLoaded(firing)', 'return true'],
   'drops-inbox': ['core/eviction/transitions', 'else if (!isCancelled) addSignal', 'else if (false) addSignal'],
   'snapshot-forgets-inbox': ['core/eviction/snapshot', 'for (const one of deliveries) addToInbox', 'for (const one of []) addToInbox'],

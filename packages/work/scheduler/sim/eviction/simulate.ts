@@ -103,8 +103,8 @@ class Scenario {
     const check = this.#cluster.checker.expect(key)
     const firing = (await this.#cluster.ask(({ eviction }) => eviction.peek(jobOf(key), key)))
       ?.value
-    const { generation = 0, isContinued } = firing?.memory ?? {}
-    if (firing && !isContinued) check({ ...firing.memory!, ...firing, generation })
+    const { generation = 0, isContinued } = firing?.history ?? {}
+    if (firing && !isContinued) check({ ...firing.history!, ...firing, generation })
   }
 
   async #list(name: string): Promise<void> {
@@ -123,7 +123,7 @@ class Scenario {
 }
 
 function isClean({ state, eviction, dispatcher }: Scheduler): boolean {
-  const { stubs, sizeBytes, long } = state
-  const sizes = [stubs.tables.size, stubs.inboxes.size, sizeBytes, long?.sizeBytes ?? 0]
+  const { stubs, sizeBytes, histories } = state
+  const sizes = [stubs.tables.size, stubs.inboxes.size, sizeBytes, histories?.sizeBytes ?? 0]
   return [...sizes, dispatcher.size, [...eviction.incidents()].length].every((size) => size === 0)
 }

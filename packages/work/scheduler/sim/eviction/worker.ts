@@ -4,7 +4,11 @@
  */
 import { hash53 } from '@settee/kit/internal'
 import { never } from '../../src/protocol/durable.ts'
-import { decodeReply, type Effect, type LongCheckpoint } from '../../src/protocol/long-history.ts'
+import {
+  decodeReply,
+  type Effect,
+  type WorkflowCheckpoint,
+} from '../../src/histories/protocol/history.ts'
 import type { Start } from '../../src/protocol/worker-api.ts'
 import type { History } from './checker.ts'
 import type { Cluster } from './cluster.ts'
@@ -47,7 +51,7 @@ export class Worker {
   async #attempt(start: Start, running: Set<number>): Promise<void> {
     const { checker } = this.#cluster
     const { key, payload, token } = start
-    const stored = start.history ?? start.memory
+    const stored = start.history ?? start.sagaHistory
     this.#world.check(payload === payloadOf(key), 'a payload is unchanged', key)
     if (stored === undefined) return void (await this.#report(token, running))
     const history = { generation: 0, ...stored, key, payload }
@@ -62,7 +66,7 @@ export class Worker {
   }
 
   /** Returns whether the outcome is durable. */
-  async #report(token: number, running: Set<number>, checkpoint?: LongCheckpoint) {
+  async #report(token: number, running: Set<number>, checkpoint?: WorkflowCheckpoint) {
     const outcomes = [{ token, kind: 'succeeded', text: '', traceId: '', checkpoint } as const]
     let answer: { value: readonly number[] } | undefined
     running.add(token)
@@ -79,7 +83,7 @@ export class Worker {
     return !answer.value.includes(token)
   }
 
-  #decide({ key, generation, entries, signals }: History): LongCheckpoint {
+  #decide({ key, generation, entries, signals }: History): WorkflowCheckpoint {
     const from = entries.length
     const replies = signals.flatMap(({ text }) => decodeReply(text) ?? [])
     for (const { tag, kind } of replies)

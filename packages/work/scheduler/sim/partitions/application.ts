@@ -3,7 +3,7 @@ import { openGuard, silentMeter, silentTracer } from '@settee/kit'
 import { HandledRun, type Attempt } from '../../src/client/run.ts'
 import { Worker, type WorkerContext } from '../../src/client/worker.ts'
 import { never } from '../../src/protocol/durable.ts'
-import { decodeReply, type LongCheckpoint } from '../../src/protocol/long-history.ts'
+import { decodeReply, type WorkflowCheckpoint } from '../../src/histories/protocol/history.ts'
 import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
 import { jobs, limitsInCode, type Programs } from './programs.ts'
@@ -48,17 +48,23 @@ export class Application {
 
   async #handle(attempt: Attempt): Promise<void> {
     const world = this.#world
-    const { job, memory } = attempt.start
+    const { job, sagaHistory } = attempt.start
     this.#checkStart(attempt)
     this.#running.add(attempt)
     await world.pause(job === jobs.e ? 600 : 30)
     if (job === jobs.w) attempt.checkpoint = await this.#runWorkflow(attempt)
     this.#running.delete(attempt)
     if (job === jobs.s) {
-      const from = memory!.entries.length
+      const from = sagaHistory!.entries.length
       const wakeAt = from < 2 ? this.#chooseWakeTime() : 0
       const entries = from < 2 ? ['step'] : []
-      attempt.checkpoint = { from, entries, seen: memory!.signals.length, wakeAt, problemJson: '' }
+      attempt.checkpoint = {
+        from,
+        entries,
+        seen: sagaHistory!.signals.length,
+        wakeAt,
+        problemJson: '',
+      }
     } else if (job !== jobs.w && world.chance.happens(0.1)) throw 'the handler has failed'
   }
 
@@ -76,7 +82,7 @@ export class Application {
     this.#begunTokens.add(token)
   }
 
-  async #runWorkflow({ start }: Attempt): Promise<LongCheckpoint> {
+  async #runWorkflow({ start }: Attempt): Promise<WorkflowCheckpoint> {
     const { key, token, history } = start
     const { generation, entries, signals } = history!
     const program = this.#programs.of(key)

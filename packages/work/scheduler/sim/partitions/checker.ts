@@ -41,7 +41,7 @@ export class Checker {
     state.listeners.add({
       onDurableEnqueued: (firing) => this.#onCreated(index, firing),
       onFiring: (firing) => this.#onChanged(firing),
-      onSignal: ({ key, memory }) => this.messages.onStored(key, memory!.signals.at(-1)!.text),
+      onSignal: ({ key, history }) => this.messages.onStored(key, history!.signals.at(-1)!.text),
     })
   }
 
@@ -53,7 +53,7 @@ export class Checker {
     if (kind === 'append') this.messages.beforeAppend(content as Content<'append'>)
     const result = apply()
     if (result === 0) return
-    if (kind === 'call' && result > lastFiringId && !state.firings.get(result)!.memory)
+    if (kind === 'call' && result > lastFiringId && !state.firings.get(result)!.history)
       this.#onCreated(index, state.firings.get(result)!)
     else if (kind === 'start') this.#onStarted(index, content as Content<'start'>)
     else if (kind === 'layout') {
@@ -64,7 +64,7 @@ export class Checker {
   }
 
   #onCreated(index: number, firing: Firing): void {
-    const [world, { id, key, memory }] = [this.#world, firing]
+    const [world, { id, key, history }] = [this.#world, firing]
     const first = this.firings.get(key)
     world.trace.add(key, `is created in partition ${index}`)
     world.check(partitionOfFiring(id) === index, 'the id of a firing names its partition', key)
@@ -77,12 +77,12 @@ export class Checker {
       this.firings.set(key, firing)
       return this.onNewId(key)
     }
-    const isNextGeneration = (memory?.generation ?? 0) > 0 && partitionOfFiring(first.id) === index
+    const isNextGeneration = (history?.generation ?? 0) > 0 && partitionOfFiring(first.id) === index
     world.check(isNextGeneration, 'an id is used once, in one partition', key)
   }
 
-  #onChanged({ key, phase, memory }: Firing): void {
-    if (phase === 'succeeded' && memory?.isContinued !== true) this.succeededIds.add(key)
+  #onChanged({ key, phase, history }: Firing): void {
+    if (phase === 'succeeded' && history?.isContinued !== true) this.succeededIds.add(key)
     this.#world.check(phase !== 'dead', 'no work runs out of attempts', key)
   }
 

@@ -1,7 +1,7 @@
 /** Checks the signals and replies that become durable against the effects that asked for them. */
 import type { Content } from '../../src/core/commands.ts'
 import type { Firing } from '../../src/core/state.ts'
-import { decodeReply, type Reply } from '../../src/protocol/long-history.ts'
+import { decodeReply, type Reply } from '../../src/histories/protocol/history.ts'
 import type { Operation } from './programs.ts'
 import type { World } from './world.ts'
 

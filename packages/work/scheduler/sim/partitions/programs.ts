@@ -1,7 +1,7 @@
 /** The jobs of the simulation, and what each workflow does. */
 import type { Chance } from '@settee/sim/chance'
 import type { JobOptions } from '../../src/core/options.ts'
-import type { Effect } from '../../src/protocol/long-history.ts'
+import type { Effect } from '../../src/histories/protocol/history.ts'
 
 /** The first letter of an id selects its job. An operator gives `export` and the workflow a limit. */
 export const jobs = {

@@ -157,9 +157,9 @@ class Scenario {
   }
 }
 
-function hasNoMessages({ partition, firings, stubs, long }: State): boolean {
+function hasNoMessages({ partition, firings, stubs, histories }: State): boolean {
   const { outbox, queues, receiptCounts, inboxes } = partition!
   const receipts = Array.from(inboxes.values(), (inbox) => inbox.receipts)
   const collections = [outbox, queues, receiptCounts, ...receipts, firings, stubs]
-  return collections.every(({ size }) => size === 0) && (long?.sizeBytes ?? 0) === 0
+  return collections.every(({ size }) => size === 0) && (histories?.sizeBytes ?? 0) === 0
 }

@@ -6,12 +6,12 @@
 import type { Run as Handled } from '../../src/client/run.ts'
 import { applyRecord } from '../../src/core/apply.ts'
 import type { Command, JournalRecord } from '../../src/core/commands.ts'
-import { longCommandFields } from '../../src/core/long-commands.ts'
-import { isLong } from '../../src/core/long-history.ts'
+import { historyCommandFields } from '../../src/histories/core/commands.ts'
+import { isWorkflow } from '../../src/histories/core/history.ts'
 import { State, type Firing, type Job, type ShardRun } from '../../src/core/state.ts'
 import type { Call } from '../../src/protocol/worker-api.ts'
 import { AttemptModel } from './attempt-model.ts'
-import { LongModel, type AnyCommand } from './long-model.ts'
+import { HistoryModel, type AnyCommand } from './history-model.ts'
 import { isLive, TimeModel } from './time-model.ts'
 import type { World } from './world.ts'
 
@@ -46,7 +46,7 @@ export class Auditor {
   /** Called after each command, with the virtual time at which it was written. */
   onApplied: ((atMs: number) => void) | undefined
   readonly #world: World
-  readonly #long: LongModel
+  readonly #histories: HistoryModel
   readonly #entries = new Map<Firing, Entry>()
   readonly #open = new Set<Firing>()
   /** By job and key. */
@@ -60,7 +60,7 @@ export class Auditor {
     this.#world = world
     this.times = new TimeModel(world)
     this.attempts = new AttemptModel(world)
-    this.#long = new LongModel(world, this.state, this.attempts)
+    this.#histories = new HistoryModel(world, this.state, this.attempts)
     this.state.listeners.add({
       onFiring: (one) => this.#observed.set(one.id, one),
     })
@@ -114,13 +114,13 @@ export class Auditor {
     const details = kind === 'define' ? content.declared + content.edits : JSON.stringify(content)
     this.#world.trace.add(job?.name ?? '', `at ${at} ${kind} ${details} gives ${result}`)
     if (kind === 'start') this.attempts.checkReserved(content.token, run)
-    const isForLong = isLong(firing) || kind in longCommandFields
-    if (isForLong && run !== undefined && result !== 0) {
-      this.#long.onRun(command, run, this.#atMs)
+    const isForWorkflow = isWorkflow(firing) || kind in historyCommandFields
+    if (isForWorkflow && run !== undefined && result !== 0) {
+      this.#histories.onRun(command, run, this.#atMs)
       if (kind === 'append') this.onSaved?.(run.firing, content.token)
     }
-    this.#long.check(command, this.#atMs)
-    if (!isForLong) this.#checkCommand(command, result!, run, firing, lastFiringId)
+    this.#histories.check(command, this.#atMs)
+    if (!isForWorkflow) this.#checkCommand(command, result!, run, firing, lastFiringId)
   }
 
   #checkCommand(
@@ -168,8 +168,8 @@ export class Auditor {
   }
 
   #rest(firing: Firing): void {
-    if (!firing.memory?.wakeAt) return
-    const { signals, seen } = firing.memory
+    if (!firing.history?.wakeAt) return
+    const { signals, seen } = firing.history
     this.#entries.get(firing)!.phase = signals.length > seen ? 'queued' : 'deferred'
   }
 
@@ -308,7 +308,7 @@ export class Auditor {
       return
     if (isLive(entry.phase)) this.times.onOver(firing, this.state.at)
     // A durable firing that asks to resume has work left, even if its attempt has succeeded.
-    const isComplete = runs.length > 0 && !firing.memory?.wakeAt
+    const isComplete = runs.length > 0 && !firing.history?.wakeAt
     const hasSucceeded = isComplete && records.every(({ fate }) => fate === 'succeeded')
     entry.phase = hasSucceeded ? 'succeeded' : ((entry.stop || 'dead') as Firing['phase'])
     this.#world.count(`firings ${entry.phase}`)

@@ -272,7 +272,7 @@ export class Machine {
     else if (kind === 'due' && state.firings.has(content.firing)) {
       const firing = state.firings.get(content.firing)!
       // A run that awaits new code is due when a worker starts.
-      const awaitsCode = firing.memory?.problemJson.includes('"awaitsNewCode":true') === true
+      const awaitsCode = firing.history?.problemJson.includes('"awaitsNewCode":true') === true
       this.#world.check(
         dueAtOf(firing) <= now || awaitsCode,
         'nothing fires before its time',

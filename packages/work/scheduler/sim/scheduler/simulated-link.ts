@@ -20,7 +20,7 @@ import type {
 } from '../../src/protocol/worker-api.ts'
 import type { Checkpoint, SignalCall } from '../../src/protocol/durable.ts'
 import type { EagerApi } from '../../src/protocol/eager.ts'
-import type { LongHistoryApi } from '../../src/protocol/long-api.ts'
+import type { HistoryApi } from '../../src/histories/protocol/api.ts'
 import { Freezer } from '@settee/sim/freezer'
 import type { Incarnation, Machine } from './machine.ts'
 import type { World } from './world.ts'
@@ -44,7 +44,7 @@ const timeoutMs = 6000
 const unconfirmed = jobError('SETTEE_JOB_UNCONFIRMED', 'no answer has come')
 const unreachable = jobError('SETTEE_JOB_UNREACHABLE', 'it was not taken')
 
-export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistoryApi {
+export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, HistoryApi {
   readonly process: SimulatedProcess
   /** The timers of a process wait while it is frozen. */
   readonly clock: Clock
@@ -150,37 +150,35 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistory
       }),
   }
 
-  readonly launch: LongHistoryApi['launch'] = (call, signal) =>
-    this.#call(({ scheduler }) => scheduler.longHistories.launch(call, signal))
+  readonly launch: HistoryApi['launch'] = (call, signal) =>
+    this.#call(({ scheduler }) => scheduler.histories.launch(call, signal))
 
-  readonly append: LongHistoryApi['append'] = (...args) =>
-    this.#call(({ scheduler }) => scheduler.longHistories.attempts.append(this.#id, ...args))
+  readonly append: HistoryApi['append'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.histories.attempts.append(this.#id, ...args))
 
-  readonly read: LongHistoryApi['read'] = (...args) =>
-    this.#call(({ scheduler }) => scheduler.longHistories.attempts.read(this.#id, ...args))
+  readonly read: HistoryApi['read'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.histories.attempts.read(this.#id, ...args))
 
-  readonly listen: LongHistoryApi['listen'] = (...args) =>
-    this.#call(({ scheduler }) => scheduler.longHistories.attempts.listen(this.#id, ...args), true)
+  readonly listen: HistoryApi['listen'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.histories.attempts.listen(this.#id, ...args), true)
 
-  readonly readSummary: LongHistoryApi['readSummary'] = (token) =>
-    this.#call(async ({ scheduler }) =>
-      scheduler.longHistories.attempts.readSummary(this.#id, token),
-    )
+  readonly readSummary: HistoryApi['readSummary'] = (token) =>
+    this.#call(async ({ scheduler }) => scheduler.histories.attempts.readSummary(this.#id, token))
 
-  readonly setAttributes: LongHistoryApi['setAttributes'] = (update) =>
-    this.#call(({ scheduler }) => scheduler.longHistories.setAttributes(this.#id, update))
+  readonly setAttributes: HistoryApi['setAttributes'] = (update) =>
+    this.#call(({ scheduler }) => scheduler.histories.setAttributes(this.#id, update))
 
-  readonly outcome: LongHistoryApi['outcome'] = (job, id) =>
-    this.#call(({ scheduler }) => scheduler.longHistories.outcome(job, id), true)
+  readonly outcome: HistoryApi['outcome'] = (job, id) =>
+    this.#call(({ scheduler }) => scheduler.histories.outcome(job, id), true)
 
-  readonly request: LongHistoryApi['request'] = (call) =>
-    this.#call(({ scheduler }) => scheduler.longHistories.requests.request(call), call.waits)
+  readonly request: HistoryApi['request'] = (call) =>
+    this.#call(({ scheduler }) => scheduler.histories.requests.request(call), call.waits)
 
-  readonly stage: LongHistoryApi['stage'] = (...args) =>
-    this.#call(({ scheduler }) => scheduler.longHistories.staging.stage(...args))
+  readonly stage: HistoryApi['stage'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.histories.staging.stage(...args))
 
-  readonly unstage: LongHistoryApi['unstage'] = (...args) =>
-    this.#call(({ scheduler }) => scheduler.longHistories.staging.unstage(...args))
+  readonly unstage: HistoryApi['unstage'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.histories.staging.unstage(...args))
 
   /** Called when the client's process ends. */
   async close(): Promise<void> {

@@ -5,7 +5,7 @@ import { HandledRun, type Attempt, type Run } from '../../src/client/run.ts'
 import { Worker, type WorkerContext } from '../../src/client/worker.ts'
 import { callName } from '../../src/core/call-ids.ts'
 import { hasSameEntries } from '../../src/protocol/eager.ts'
-import { hasLongHistory } from '../../src/protocol/job-name.ts'
+import { isWorkflowJob } from '../../src/protocol/job-name.ts'
 import type { Call, EnqueueVerdict } from '../../src/protocol/worker-api.ts'
 import type { Machine } from './machine.ts'
 import { SimulatedLink } from './simulated-link.ts'
@@ -62,12 +62,12 @@ export class WorkerProcess {
   /** Starts a saga or workflow, which this process runs if the scheduler agrees. */
   async start(call: Call): Promise<EnqueueVerdict> {
     const { link } = this
-    const enqueue = () => (hasLongHistory(call.job) ? link.launch(call) : link.enqueue(call))
+    const enqueue = () => (isWorkflowJob(call.job) ? link.launch(call) : link.enqueue(call))
     const verdict = await Promise.race([this.#eagerStarts!.start(call, enqueue), link.closed])
     void this.#eagerStarts!.waitForEnd(call.job, call.id)?.then((end) => {
       if (end === undefined) return
       const firing = this.#machine.auditor.state.durables.get(callName(call.job, call.id))!
-      const { entries, result } = firing.memory!
+      const { entries, result } = firing.history!
       const isSame =
         result === undefined ? hasSameEntries(entries, end.entries) : result === end.result
       this.#world.check(
@@ -81,12 +81,12 @@ export class WorkerProcess {
   }
 
   #onBegun({ start, signal, eager }: Attempt): void {
-    const { token: fencingToken, job, scheduledAt, startedAt, history, memory } = start
+    const { token: fencingToken, job, scheduledAt, startedAt, history, sagaHistory } = start
     const { attempts } = this.#machine.auditor
     const { cause } = attempts.attempts.get(fencingToken)!.run.firing
     // A workflow that an operator has reopened starts with its earlier entries.
     const isNew = startedAt === scheduledAt && cause !== 'person'
-    const hasCheckpoint = isNew && (history ?? memory)!.entries.length > 0
+    const hasCheckpoint = isNew && (history ?? sagaHistory)!.entries.length > 0
     // After the clock has jumped back, a later run of the firing can start at that time too.
     const isFirst = attempts.isFirstOfFiring(fencingToken)
     const isRestarted = eager === undefined && isFirst && hasCheckpoint

@@ -9,7 +9,7 @@
 import { isSetteeError } from '@settee/kit/internal'
 import { hasSameEntries, mayBeFirst } from '../protocol/eager.ts'
 import type { EagerApi, EagerRequest, EagerResponse, Grant } from '../protocol/eager.ts'
-import type { LongCheckpoint } from '../protocol/long-history.ts'
+import type { WorkflowCheckpoint } from '../histories/protocol/history.ts'
 import type { Call, EnqueueVerdict, Outcome, Report, Start } from '../protocol/worker-api.ts'
 import type { ReportReceipt } from '../protocol/worker-api.ts'
 import type { Attempt, EagerRun } from './run.ts'
@@ -100,14 +100,16 @@ export class LocalRun implements EagerRun {
     this.#onDecided?.(undefined)
   }
 
-  async propose(checkpoint: LongCheckpoint): Promise<number | undefined> {
+  async propose(checkpoint: WorkflowCheckpoint): Promise<number | undefined> {
     if (!mayBeFirst(checkpoint) || this.#owner.worker.isDraining) this.fallBack()
     if (!this.isPreparing) return undefined
     this.#phase = 'proposed'
     this.#entries = checkpoint.entries
-    const { memory, history } = this.#attempt!.start
+    const { sagaHistory, history } = this.#attempt!.start
     const decision = new Promise<number | undefined>((resolve) => (this.#onDecided = resolve))
-    this.#verdict.resolve(this.#send({ call: this.call, at: (history ?? memory)!.at, checkpoint }))
+    this.#verdict.resolve(
+      this.#send({ call: this.call, at: (history ?? sagaHistory)!.at, checkpoint }),
+    )
     return decision
   }
 
@@ -117,14 +119,14 @@ export class LocalRun implements EagerRun {
    */
   onStart(start: Start): void {
     if (this.#phase !== 'proposed' && this.#phase !== 'inDoubt') return
-    const { job, payload, attempt, scheduledAt, startedAt, history, memory } = start
+    const { job, payload, attempt, scheduledAt, startedAt, history, sagaHistory } = start
     // Only an attempt that started in the record of its enqueue can have such entries.
     const isOwn =
       job === this.call.job &&
       payload === this.call.payload &&
       attempt === 1 &&
       startedAt === scheduledAt &&
-      hasSameEntries((history ?? memory)!.entries, this.#entries)
+      hasSameEntries((history ?? sagaHistory)!.entries, this.#entries)
     if (isOwn) this.#assign(start, undefined)
     else this.discard()
   }

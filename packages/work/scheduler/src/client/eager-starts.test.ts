@@ -24,7 +24,7 @@ async function setUp(options: JobOptions = {}, concurrency = 100) {
   }
   const handler: Handler<unknown> = async (run) => {
     const attempt = HandledRun.attemptOf(run)
-    const { key: id, memory } = attempt.start
+    const { key: id, sagaHistory } = attempt.start
     const first = { from: 0, entries: ['begin'], seen: 0, wakeAt: 0, problemJson: '' }
     run.log(`preparing ${id}`)
     await link.beforeSave()
@@ -33,7 +33,7 @@ async function setUp(options: JobOptions = {}, concurrency = 100) {
       await cluster.scheduler.durables.save('ann', attempt.start.token, first)
     }
     attempt.eager?.savedEntries.push('begin')
-    const ordinary = memory!.entries.length > 0 ? 'interrupted' : 'ordinary'
+    const ordinary = sagaHistory!.entries.length > 0 ? 'interrupted' : 'ordinary'
     const { xid, deadlineMs } = currentContext()
     const inherited = [xid, deadlineMs, foreignStore.getStore()].filter((one) => one !== undefined)
     const how = attempt.eager ? 'eager' : ordinary
@@ -118,7 +118,7 @@ for (const [name, [options, concurrency, arrange]] of Object.entries(obstacles))
     await arrange(fixture)
     assert.equal(await fixture.start('a'), 'stored')
     assert.equal(fixture.cluster.timelineOf(job).at(-1), 'active:')
-    assert.deepEqual(fixture.cluster.scheduler.durables.firingOf(job, 'a').memory!.entries, [])
+    assert.deepEqual(fixture.cluster.scheduler.durables.firingOf(job, 'a').history!.entries, [])
     assert.ok(!fixture.cluster.logged.includes('preparing a'))
   })
 }

@@ -6,7 +6,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { runRequest, type Clock } from '@settee/kit/internal'
 import { maxEagerLength, type EagerApi, type EagerRequest } from '../protocol/eager.ts'
 import type { EagerResponse } from '../protocol/eager.ts'
-import { hasLongHistory } from '../protocol/job-name.ts'
+import { isWorkflowJob } from '../protocol/job-name.ts'
 import { isStaged } from '../protocol/marked-text.ts'
 import type { Call, EnqueueVerdict, Start } from '../protocol/worker-api.ts'
 import { LocalRun, type LocalEnd, type Owner } from './eager-run.ts'
@@ -156,13 +156,13 @@ function nameOf(job: string, id: string): string {
 
 /** Builds the message that the scheduler would send, without the values that only it knows. */
 function buildStart({ job, id: key, payload, trace }: Call, at: number): Start {
-  const memory = { at, entries: [], signals: [] }
-  const history = hasLongHistory(job)
-    ? { ...memory, firingId: 0, generation: 0, entryCount: 0, signalCount: 0 }
+  const sagaHistory = { at, entries: [], signals: [] }
+  const history = isWorkflowJob(job)
+    ? { ...sagaHistory, firingId: 0, generation: 0, entryCount: 0, signalCount: 0 }
     : undefined
   // prettier-ignore
   return {
     token: 0, job, jobId: 0, handler: job, key, scheduledAt: at, startedAt: at, shard: 0, shardCount: 1,
-    attempt: 1, payload, results: [], wantsResult: false, trace, memory: history ? undefined : memory, history,
+    attempt: 1, payload, results: [], wantsResult: false, trace, sagaHistory: history ? undefined : sagaHistory, history,
   }
 }

@@ -23,7 +23,7 @@ const report: Report = {
 // prettier-ignore
 const largest = {
   token: 3, job: 'pay', jobId: 1, handler: 'h', key: 'a', scheduledAt: 8, startedAt: 9, shard: 0,
-  shardCount: 2, attempt: 1, payload: 'p'.repeat(maxPayloadBytes), wantsResult: true, memory: undefined, trace: '',
+  shardCount: 2, attempt: 1, payload: 'p'.repeat(maxPayloadBytes), wantsResult: true, sagaHistory: undefined, trace: '',
   results: Array.from({ length: maxShards }, () => 'r'.repeat(maxResultBytes)),
 }
 const assignments: Assignments = {
@@ -47,7 +47,7 @@ async function openListener(
     }
   const served: ListenerHandlers = {
     durables: undefined as never,
-    longHistories: undefined as never,
+    histories: undefined as never,
     managedJobs: undefined as never,
     eagerStarts: undefined as never,
     permits: undefined as never,

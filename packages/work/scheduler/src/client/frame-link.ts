@@ -18,21 +18,21 @@ import {
   type WatchResult,
 } from '../protocol/durable.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
-import { hasLongHistory } from '../protocol/job-name.ts'
+import { isWorkflowJob } from '../protocol/job-name.ts'
 import type { ManagedName, ManagedPage, PutRequest } from '../protocol/managed.ts'
 import { JobCaller } from './job-caller.ts'
-import type { LongLink } from './long-link.ts'
+import type { HistoryLink } from '../histories/client/link.ts'
 
 /** A request that times out rejects with SETTEE_JOB_UNREACHABLE or SETTEE_JOB_UNCONFIRMED. */
 export class FrameLink implements Link {
   readonly #caller: JobCaller
-  #longLink: Promise<LongLink> | undefined
+  #longLink: Promise<HistoryLink> | undefined
 
   constructor(options: CallerOptions) {
     this.#caller = new JobCaller(protocol, options)
   }
 
-  /** The connection, which `LongLink` shares. */
+  /** The connection, which `HistoryLink` shares. */
   get caller(): JobCaller {
     return this.#caller
   }
@@ -64,7 +64,7 @@ export class FrameLink implements Link {
   }
 
   check(call: Call): Promise<EnqueueVerdict> {
-    if (hasLongHistory(call.job)) return this.#long().then((link) => link.check(call))
+    if (isWorkflowJob(call.job)) return this.#histories().then((link) => link.check(call))
     return this.#caller.bulk(exchanges.check, { ...call, trace: '' }, call.payload.length)
   }
 
@@ -73,7 +73,7 @@ export class FrameLink implements Link {
   }
 
   signal(signal: SignalCall): Promise<boolean> {
-    if (hasLongHistory(signal.job)) return this.#long().then((link) => link.signal(signal))
+    if (isWorkflowJob(signal.job)) return this.#histories().then((link) => link.signal(signal))
     return this.#caller.bulk(exchanges.signal, signal, signal.text.length)
   }
 
@@ -108,8 +108,10 @@ export class FrameLink implements Link {
     this.#caller.close()
   }
 
-  #long(): Promise<LongLink> {
-    this.#longLink ??= import('./long-link.ts').then(({ LongLink }) => new LongLink(this.#caller))
+  #histories(): Promise<HistoryLink> {
+    this.#longLink ??= import('../histories/client/link.ts').then(
+      ({ HistoryLink }) => new HistoryLink(this.#caller),
+    )
     return this.#longLink
   }
 }

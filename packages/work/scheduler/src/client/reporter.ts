@@ -5,7 +5,7 @@
  */
 import { runRequest, type Logger } from '@settee/kit/internal'
 import { lengthOfEntries } from '../protocol/durable.ts'
-import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
+import { maxEncodedBytes, measureBytes } from '../histories/protocol/fields.ts'
 import { batchLength, maxLingeringOutcomes } from '../protocol/worker-api.ts'
 import type { Note, Outcome, Report, ReportReceipt, WorkerApi } from '../protocol/worker-api.ts'
 import type { Attempt } from './run.ts'
@@ -139,14 +139,14 @@ export class Reporter {
       if (this.#sentTokens.has(token)) continue
       const outcome = this.#options.outcomes.get(token)!
       const { text, checkpoint } = outcome
-      const longBytes = checkpoint?.effects ? measureBytes(checkpoint) : 0
+      const historyBytes = checkpoint?.effects ? measureBytes(checkpoint) : 0
       // Nothing else may fit into the frame of a large checkpoint.
-      if (longBytes > maxEncodedBytes / 2) {
-        if (outcomes.length === 0) return { notes, outcomes: [outcome], length: longBytes }
+      if (historyBytes > maxEncodedBytes / 2) {
+        if (outcomes.length === 0) return { notes, outcomes: [outcome], length: historyBytes }
         break
       }
       outcomes.push(outcome)
-      length += text.length + (longBytes || lengthOfEntries(checkpoint?.entries ?? []))
+      length += text.length + (historyBytes || lengthOfEntries(checkpoint?.entries ?? []))
       const attempt = attempts.get(token)
       // An open report may have lines of this attempt, and may still fail.
       if (attempt?.wasNoted && this.#openCount > 0) attempt.hasNews = true

@@ -23,7 +23,7 @@ import {
   type Stop,
 } from '../protocol/worker-api.ts'
 import { decodeJobTrace } from './job-trace.ts'
-import type { LongCheckpoint } from '../protocol/long-history.ts'
+import type { WorkflowCheckpoint } from '../histories/protocol/history.ts'
 import { decodePayload } from './job.ts'
 
 /** The argument of a job handler. Its functions can be destructured. */
@@ -86,7 +86,7 @@ export interface EagerRun {
    * Sends the enqueue with the attempt's first checkpoint. Resolves with the scheduler's time if the
    * attempt can go on without saving again. Stops the attempt if it is not assigned.
    */
-  propose(checkpoint: LongCheckpoint): Promise<number | undefined>
+  propose(checkpoint: WorkflowCheckpoint): Promise<number | undefined>
   /** Keeps an action until the attempt is assigned. Returns false if it already is. */
   defer(action: () => void): boolean
   /** Called when the handler has ended. Returns whether there is an outcome to report. */
@@ -120,7 +120,7 @@ export class Attempt {
   readonly startMs: number
   stopReason: SetteeError | undefined
   /** For a durable firing: the checkpoint that is sent with the outcome. */
-  checkpoint: LongCheckpoint | undefined
+  checkpoint: WorkflowCheckpoint | undefined
   /** Replaces the first stop of a shutdown, so that the handler can still store a checkpoint. */
   handOver?: ((reason: SetteeError) => void) | undefined
   /** Set by a decision run that leaves a step ready: the time of its next timer. */

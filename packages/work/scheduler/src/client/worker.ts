@@ -17,7 +17,7 @@ import { defaultPolicy, type JobOptions } from '../core/options.ts'
 import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { measureHandler } from '../metrics.ts'
-import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
+import { maxEncodedBytes, measureBytes } from '../histories/protocol/fields.ts'
 import {
   maxConcurrency,
   maxHeld,
@@ -368,7 +368,7 @@ export class Worker {
     let error: unknown
     let hasReturned = false
     try {
-      // The handler of a long history decodes the payload itself, and only if it needs it.
+      // The handler of a workflow history decodes the payload itself, and only if it needs it.
       const payload = start.history ? undefined : decodePayload(start.payload)
       const result = await handle(
         attempt,
@@ -391,7 +391,7 @@ export class Worker {
     context.span?.end(error)
     const { token } = attempt.start
     const outcome = { token, kind, text, traceId, checkpoint: attempt.checkpoint }
-    this.#outcomes.set(token, start.history ? toLongOutcome(outcome) : outcome)
+    this.#outcomes.set(token, start.history ? toWorkflowOutcome(outcome) : outcome)
     this.#reporterOf(token).add(token)
   }
 
@@ -473,7 +473,7 @@ export class Worker {
 }
 
 /** A checkpoint that no frame can hold would block all later reports, so it is left out. */
-function toLongOutcome({ checkpoint, ...outcome }: Outcome): Outcome {
+function toWorkflowOutcome({ checkpoint, ...outcome }: Outcome): Outcome {
   if (checkpoint === undefined) return outcome
   if (measureBytes(checkpoint) > maxEncodedBytes)
     return { ...outcome, kind: 'hopeless', text: 'the checkpoint is too large' }

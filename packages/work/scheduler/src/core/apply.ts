@@ -24,13 +24,13 @@ import {
   stopRun,
 } from './firings.ts'
 import { removeEndedOfJob, addToEnded } from './ended-lists.ts'
-import { append } from './long-append.ts'
-import { longResults } from './long-commands.ts'
-import { isLong } from './long-history.ts'
-import { post, replyToParents } from './long-signals.ts'
-import { reopen } from './long-starts.ts'
-import { launchOrRestart } from './restarts.ts'
-import { prepareRun } from './run-numbers.ts'
+import { append } from '../histories/core/append.ts'
+import { historyResults } from '../histories/core/commands.ts'
+import { isWorkflow } from '../histories/core/history.ts'
+import { post, replyToParents } from '../histories/core/signals.ts'
+import { reopen } from '../histories/core/starts.ts'
+import { launchOrRestart } from '../histories/core/restarts.ts'
+import { prepareRun } from '../histories/core/run-numbers.ts'
 import { addSignalId, extend, hasSignal } from './history.ts'
 import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
@@ -38,7 +38,7 @@ import { adoptLayout, identify } from './partitions/transitions.ts'
 import { isUnstarted } from './past-shards.ts'
 import { storeClaims } from './permits/transitions.ts'
 import { reportMissedTimes, reportScheduledStart } from './report-sources.ts'
-import { stage, unstage } from './staging.ts'
+import { stage, unstage } from '../histories/core/staging.ts'
 import type { Ending, Firing, Job, ShardRun, State } from './state.ts'
 
 const maxStoredAttempts = 10
@@ -231,15 +231,15 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   save(state, content) {
     const { from, entries, seen, wakeAt, problemJson } = content.checkpoint
     const firing = findLeasedRun(state, content)?.firing
-    const memory = firing?.memory
-    if (firing !== undefined && memory === undefined)
+    const history = firing?.history
+    if (firing !== undefined && history === undefined)
       reportScheduledStart(state, firing, content.checkpoint)
-    if (memory === undefined || isLong(firing) || from > memory.entries.length) return 0
-    const newEntries = entries.slice(memory.entries.length - from)
-    const entriesLength = memory.entriesLength + lengthOfEntries(newEntries)
+    if (history === undefined || isWorkflow(firing) || from > history.entries.length) return 0
+    const newEntries = entries.slice(history.entries.length - from)
+    const entriesLength = history.entriesLength + lengthOfEntries(newEntries)
     if (entriesLength > maxEntriesLength) return 0
     updateHistory(state, firing!, {
-      entries: extend(memory.entries, newEntries),
+      entries: extend(history.entries, newEntries),
       entriesLength,
       seen,
       wakeAt,
@@ -250,10 +250,10 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
 
   signal(state, { firing: id, signalId, text, maxLength }) {
     const firing = state.firings.get(id)
-    if (firing?.memory === undefined || firing.memory.signalsLength >= maxLength) return 0
+    if (firing?.history === undefined || firing.history.signalsLength >= maxLength) return 0
     if (hasSignal(firing, signalId)) return 0
-    const { signals, signalsLength, wakeAt } = firing.memory
-    addSignalId(firing.memory, signalId)
+    const { signals, signalsLength, wakeAt } = firing.history
+    addSignalId(firing.history, signalId)
     updateHistory(state, firing, {
       signals: extend(signals, [{ at: state.at, text }]),
       signalsLength: signalsLength + text.length + signalOverhead,
@@ -263,8 +263,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     return 1
   },
 
-  launch: (state, content) => longResults.indexOf(launchOrRestart(state, content)),
-  post: (state, content) => longResults.indexOf(post(state, content)),
+  launch: (state, content) => historyResults.indexOf(launchOrRestart(state, content)),
+  post: (state, content) => historyResults.indexOf(post(state, content)),
   append: (state, content) => append(state, findLeasedRun(state, content), content),
   setAttributes: (state, content) =>
     replaceAttributes(state, findLeasedRun(state, content)?.firing, content),
@@ -301,7 +301,7 @@ function enqueue(state: State, name: string, content: Content<'call'>): number {
   const firing = makeFiring(++state.lastFiringId, state.jobOf(job), cause, at || state.at, content)
   state.recentCalls.set(name, firing.id)
   addOpenFiring(state, firing)
-  if (firing.memory !== undefined) state.notify('onDurableEnqueued', firing)
+  if (firing.history !== undefined) state.notify('onDurableEnqueued', firing)
   if (at > state.at) state.notifyFiring(firing)
   else fire(state, firing)
   return firing.id

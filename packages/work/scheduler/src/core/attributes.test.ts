@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { LongCore } from '../../test/support/core/long.ts'
+import { HistoryCore } from '../../test/support/core/histories.ts'
 import { withAttributes } from '../protocol/attributes.ts'
 import { findByAttributes } from './attributes.ts'
 
 it('a search finds open firings, and skips one that is lost but still indexed', () => {
-  const core = new LongCore()
+  const core = new HistoryCore()
   const attributes = { customer: 'ann' }
   for (const key of ['ended', 'lost', 'open'])
     core.launch(key, '[1]', { trace: withAttributes('', attributes) })

@@ -20,7 +20,7 @@ export const attributeSection = {
 
 /** Both actions can be repeated. */
 export function indexAttributes(state: State, firing: Firing, action: 'add' | 'remove'): void {
-  const attributes = firing.memory && readAttributes(firing.trace)
+  const attributes = firing.history && readAttributes(firing.trace)
   if (attributes === undefined) return
   const index = (state.attributeIndex ??= new AttributeIndex())
   for (const term of termsOf(firing.job, attributes)) index[action](term, firing.id)

@@ -9,7 +9,7 @@ import { contentOf } from '../../test/support/core/content.ts'
 import { Core, liveDurably, liveFully, liveResharded } from '../../test/support/core/core.ts'
 import { liveEvicted } from '../../test/support/core/evicted.ts'
 import { liveErased } from '../../test/support/core/erased.ts'
-import { liveLong } from '../../test/support/core/long.ts'
+import { liveWithWorkflows } from '../../test/support/core/histories.ts'
 import { goldenRecords } from '../../test/support/core/golden.ts'
 import { goldenPartitionCommands } from '../../test/support/core/partition-commands.ts'
 
@@ -37,7 +37,15 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
   const claims = [{ tag: 't', limit: { name: 'b', perKey: 1 }, key: 'k', isHeld: true }]
   siblings.apply('claim', { job: 'a', firing: 2, token: 3, sequence: 4, statedAt: 5, claims })
   const last = new Map<string, ReturnType<typeof read>>(
-    [siblings, liveErased(), liveEvicted(), liveLong(), liveResharded(), liveDurably(), liveFully()]
+    [
+      siblings,
+      liveErased(),
+      liveEvicted(),
+      liveWithWorkflows(),
+      liveResharded(),
+      liveDurably(),
+      liveFully(),
+    ]
       .flatMap(({ records }) => records)
       .map((one) => [one.commands[0]!.kind, one]),
   )

@@ -18,7 +18,7 @@ import {
 import { checkpoint } from '../protocol/durable.ts'
 import { evictionCommandFields } from './eviction/commands.ts'
 import { eraseFields } from './erase.ts'
-import { longCommandFields, prepareRunFields } from './long-commands.ts'
+import { historyCommandFields, prepareRunFields } from '../histories/core/commands.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
 import { partitionCommandFields } from './partitions/commands.ts'
 import { claimFields } from './permits/stored-claims.ts'
@@ -107,7 +107,7 @@ const fields = {
   signal: struct({ firing: uint, signalId: text, text, maxLength: uint }),
   /** Written only when a time fires again after the shard count of its job has changed. */
   reshard: struct({ firing: uint, shardCount: uint }),
-  ...longCommandFields,
+  ...historyCommandFields,
   ...evictionCommandFields,
   erase: eraseFields,
   ...partitionCommandFields,

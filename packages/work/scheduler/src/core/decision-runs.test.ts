@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { LongCore } from '../../test/support/core/long.ts'
+import { HistoryCore } from '../../test/support/core/histories.ts'
 import { longRunMs } from '../protocol/worker-api.ts'
 import { DecisionRuns } from './decision-runs.ts'
 
 /** The steps that hold the slots have these ages. Returns the ids that get a decision run. */
 function decideBehind(agesMs: readonly number[]): string[] {
-  const core = new LongCore()
+  const core = new HistoryCore()
   const member = core.join('ann', { deciders: [core.job.name] })
   const now = 10 * longRunMs
   for (const [i, ageMs] of agesMs.entries()) {

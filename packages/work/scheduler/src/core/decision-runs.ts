@@ -8,7 +8,7 @@
  */
 import { longRunMs, type Outcome } from '../protocol/worker-api.ts'
 import { placeOf, slotWaits } from './lanes.ts'
-import { entryCountOf, hasUnseenSignal, isLong } from './long-history.ts'
+import { entryCountOf, hasUnseenSignal, isWorkflow } from '../histories/core/history.ts'
 import type { Ports } from './planner.ts'
 import type { Member } from './roster.ts'
 import type { Job, ShardRun } from './state.ts'
@@ -91,10 +91,10 @@ export class DecisionRuns {
     const [woken, fresh]: [ShardRun[], ShardRun[]] = [[], []]
     for (const firing of job.backlog!.firings) {
       const [run] = firing.runs
-      if (run?.phase !== 'ready' || !isLong(firing)) continue
-      const hasSignal = hasUnseenSignal(firing.memory)
+      if (run?.phase !== 'ready' || !isWorkflow(firing)) continue
+      const hasSignal = hasUnseenSignal(firing.history)
       if (!hasSignal && (slotWaits.get(firing)?.dueAt ?? 0) > now) continue
-      if (hasSignal || entryCountOf(firing.memory) > 0) woken.push(run)
+      if (hasSignal || entryCountOf(firing.history) > 0) woken.push(run)
       else fresh.push(run)
     }
     return fresh.reverse().concat(woken.sort((one, other) => other.offset - one.offset))

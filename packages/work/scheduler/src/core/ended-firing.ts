@@ -1,7 +1,7 @@
 /** Rebuilds an ended durable firing outside the state, for an archive. */
-import { hasLongHistory } from '../protocol/job-name.ts'
+import { isWorkflowJob } from '../protocol/job-name.ts'
 import { makeFiring, makeRun } from './firings.ts'
-import { makeLong } from './long-history.ts'
+import { makeWorkflow } from '../histories/core/history.ts'
 import { type History, makeJob, type Firing } from './state.ts'
 
 export interface EndedFiring
@@ -33,10 +33,10 @@ export function makeEndedFiring(ended: EndedFiring): Firing {
   run.attempts = [
     { token: 0, worker: '', startedAt: endedAt, endedAt, ending: 'succeeded', reason: '', traceId },
   ]
-  Object.assign(firing.memory!, { entries, signals })
-  if (hasLongHistory(job.name)) {
+  Object.assign(firing.history!, { entries, signals })
+  if (isWorkflowJob(job.name)) {
     const { summary = '', result = '', generation = 0, parent, isContinued = false } = ended
-    makeLong(firing, { summary, result, generation, parent, isContinued })
+    makeWorkflow(firing, { summary, result, generation, parent, isContinued })
   }
   return Object.assign(firing, { phase, endedAt, runs: [run] })
 }

@@ -82,8 +82,8 @@ it('a history is complete from the start until it may have evicted a firing', ()
   state.jobOf('saga:own').declared = '{}'
   for (const name of ['saga:own', 'shared']) {
     const since = () => endedCompleteSince(state, state.jobOf(name))
-    const memory = { entries: [], signals: [], entriesLength: 100_000, signalsLength: 0 }
-    const more = name === 'shared' ? {} : { memory }
+    const history = { entries: [], signals: [], entriesLength: 100_000, signalsLength: 0 }
+    const more = name === 'shared' ? {} : { history }
     end(state, name, { ...more, endedAt: 1 } as Partial<Firing>)
     assert.equal(since(), 0)
     for (let endedAt = 2; endedAt <= 2500; endedAt++)

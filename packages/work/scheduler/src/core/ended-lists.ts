@@ -5,9 +5,9 @@
  */
 import { keepAttributes } from '../protocol/attributes.ts'
 import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
-import { hasLongHistory } from '../protocol/job-name.ts'
+import { isWorkflowJob } from '../protocol/job-name.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
-import { isLong, overheadBytes } from './long-history.ts'
+import { isWorkflow, overheadBytes } from '../histories/core/history.ts'
 import { indexDurable, lengthOf, unindexDurable } from './history.ts'
 import type { Firing, Job, State } from './state.ts'
 
@@ -28,7 +28,7 @@ const maxListLength = 500
 const durableBudget = 2 ** 23
 const durableOverhead = 2000
 const maxStoredPayloadLength = 500
-/** The result of a long history counts up to this length here; long-ended.ts limits larger ones. */
+/** The result of a workflow history counts up to this length here; histories/core/ended.ts limits larger ones. */
 export const maxSmallResultLength = 2 ** 16
 
 export function addToEnded(state: State, firing: Firing): void {
@@ -44,12 +44,12 @@ export function addToEnded(state: State, firing: Firing): void {
     last.endedAt = firing.endedAt
     return
   }
-  if (firing.memory === undefined) firing.payload = toEndedPayload(firing.payload)
+  if (firing.history === undefined) firing.payload = toEndedPayload(firing.payload)
   if (firing.results.length > 0) firing.results = []
-  firing.trace = firing.memory === undefined ? '' : keepAttributes(firing.trace)
+  firing.trace = firing.history === undefined ? '' : keepAttributes(firing.trace)
   for (const run of runs) run.result = ''
   entries.push(firing)
-  if (hasOwnList && firing.memory !== undefined) return trimBySize(state, entries)
+  if (hasOwnList && firing.history !== undefined) return trimBySize(state, entries)
   const maxRuns = hasOwnList ? Math.min(runBudget / ended.size, maxListLength) : sharedListLength
   const maxLength = maxRuns / Math.max(runs.length, 1)
   while (entries.length > Math.max(maxLength, minListLength))
@@ -66,8 +66,8 @@ const listSizes = new WeakMap<Firing[], number>()
 
 function sizeOf(firing: Firing): number {
   const size = durableOverhead + payloadLengthOf(firing) + lengthOf(firing) + firing.trace.length
-  if (!isLong(firing)) return size
-  const { summary, result, signalIds } = firing.memory
+  if (!isWorkflow(firing)) return size
+  const { summary, result, signalIds } = firing.history
   const resultLength = Math.min(result.length, maxSmallResultLength)
   return size + summary.length + resultLength + signalIds.length * overheadBytes.signalId
 }
@@ -90,7 +90,7 @@ export function endedFiringsOf({ ended }: State, job: Job): readonly Firing[] {
  * The list has all durable firings of the job that ended after the returned time. That is 0 if
  * the list is so small that even the largest firing would not have been dropped from it.
  */
-export function endedCompleteSince({ ended, long }: State, job: Job): number {
+export function endedCompleteSince({ ended, histories }: State, job: Job): number {
   const ownList = ended.get(job.name)
   const entries = ownList ?? ended.get(sharedList) ?? []
   const maxFiringSize = 2 * (maxEntriesLength + maxSignalsLength)
@@ -98,7 +98,7 @@ export function endedCompleteSince({ ended, long }: State, job: Job): number {
     ownList === undefined
       ? entries.length >= minListLength
       : entries.reduce((sum, one) => sum + sizeOf(one), 0) > durableBudget - maxFiringSize
-  const omittedAt = hasLongHistory(job.name) ? (long?.omittedAt ?? 0) : 0
+  const omittedAt = isWorkflowJob(job.name) ? (histories?.omittedAt ?? 0) : 0
   return Math.max(mayBeFull ? entries[0]!.endedAt : 0, omittedAt)
 }
 

@@ -1,10 +1,10 @@
 /** Erases users' data from an ended durable firing, and remembers that for the archives. */
 import { list, struct, text, uint, type ValueOf } from '@settee/kit/internal/fields'
 import { lengthOfEntries } from '../protocol/durable.ts'
-import { longSignals, longText } from '../protocol/long-fields.ts'
+import { largeSignals, largeText } from '../histories/protocol/fields.ts'
 import { splitCallName } from './call-ids.ts'
 import { replaceInEnded } from './ended-lists.ts'
-import { isLong, longStateOf } from './long-history.ts'
+import { isWorkflow, historyStateOf } from '../histories/core/history.ts'
 import { isOver } from './history.ts'
 import type { Firing, State } from './state.ts'
 
@@ -14,10 +14,10 @@ const erasedPayload = 'erased'
 const maxErasures = 100_000
 
 const remains = struct({
-  entries: list(longText),
-  signals: longSignals,
-  summary: longText,
-  result: longText,
+  entries: list(largeText),
+  signals: largeSignals,
+  summary: largeText,
+  result: largeText,
 })
 
 /** What is kept of a firing's texts. The scheduler cannot parse them, so the command has them. */
@@ -39,7 +39,7 @@ export function erase(state: State, content: ValueOf<typeof eraseFields>): numbe
   const { job: family, key } = splitCallName(name)
   state.reports.erase(family, key)
   const at = Math.max(state.at, content.endedAt)
-  const { erasures } = longStateOf(state)
+  const { erasures } = historyStateOf(state)
   erasures.delete(name)
   erasures.set(name, at)
   if (erasures.size > maxErasures) erasures.delete(erasures.keys().next().value!)
@@ -48,20 +48,20 @@ export function erase(state: State, content: ValueOf<typeof eraseFields>): numbe
 }
 
 export function copyErased(firing: Firing, { entries, signals, summary, result }: Remains): Firing {
-  const memory = {
-    ...firing.memory!,
+  const history = {
+    ...firing.history!,
     entries,
     signals,
     entriesLength: lengthOfEntries(entries),
     signalsLength: lengthOfEntries(signals.map((signal) => signal.text)),
     problemJson: '',
-    ...(isLong(firing) && { summary, result, isTrimmed: false, inputHash: 0, sizeBytes: 0 }),
+    ...(isWorkflow(firing) && { summary, result, isTrimmed: false, inputHash: 0, sizeBytes: 0 }),
   }
   // An evicted history's rows are removed once no firing refers to them.
-  delete memory.rows
-  const copy: Firing = { ...firing, payload: erasedPayload, trace: '', memory }
+  delete history.rows
+  const copy: Firing = { ...firing, payload: erasedPayload, trace: '', history }
   // Without its problem, work that had ended before it was dismissed would look terminated.
-  if (isLong(firing) && isOver(firing)) copy.stop = ''
+  if (isWorkflow(firing) && isOver(firing)) copy.stop = ''
   copy.runs = firing.runs.map((run) => ({
     ...run,
     firing: copy,
@@ -71,6 +71,6 @@ export function copyErased(firing: Firing, { entries, signals, summary, result }
   return copy
 }
 
-export function isErased({ payload, memory }: Pick<Firing, 'payload' | 'memory'>): boolean {
-  return memory !== undefined && payload === erasedPayload
+export function isErased({ payload, history }: Pick<Firing, 'payload' | 'history'>): boolean {
+  return history !== undefined && payload === erasedPayload
 }

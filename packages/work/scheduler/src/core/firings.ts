@@ -6,8 +6,13 @@ import { maxShards } from '../protocol/worker-api.ts'
 import { indexAttributes } from './attributes.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { addToEnded } from './ended-lists.ts'
-import { retireLong } from './long-ended.ts'
-import { hasUnseenSignal, isLong, longStateOf, sizeOfLong } from './long-history.ts'
+import { retireWorkflow } from '../histories/core/ended.ts'
+import {
+  hasUnseenSignal,
+  isWorkflow,
+  historyStateOf,
+  sizeOfWorkflow,
+} from '../histories/core/history.ts'
 import { indexDurable, isOver, lengthOf, createHistory } from './history.ts'
 import { settleClaims } from './permits/transitions.ts'
 import { reportEnd } from './report-sources.ts'
@@ -38,7 +43,7 @@ export function makeFiring(
   // prettier-ignore
   return {
     id, job, cause, key, scheduledAt, priority, payload, results, trace, phase: 'deferred', stop: '',
-    endedAt: 0, count: 1, runs: emptyList, memory: createHistory(job.name),
+    endedAt: 0, count: 1, runs: emptyList, history: createHistory(job.name),
   }
 }
 
@@ -173,7 +178,7 @@ export function endFiringIfDone(state: State, firing: Firing): void {
   const startsDelay = firing.cause === 'time' && isLive(firing) && job.timing.fixedDelayMs > 0
   const isDone = runs.length > 0 && runs.every(hasSucceeded)
   const willResume =
-    (firing.memory?.wakeAt ?? 0) > 0 || (isLong(firing) && hasUnseenSignal(firing.memory))
+    (firing.history?.wakeAt ?? 0) > 0 || (isWorkflow(firing) && hasUnseenSignal(firing.history))
   if (state.claims.size > 0) settleClaims(state, firing, isDone && willResume && stop === '')
   if (isDone && willResume && stop === '') return suspend(state, firing)
   firing.endedAt = state.at
@@ -194,7 +199,7 @@ function suspend(state: State, firing: Firing): void {
   if (isOver(firing)) reportEnd(state, firing)
   firing.runs = emptyList
   setPhase(firing, 'deferred')
-  if (hasUnseenSignal(firing.memory!)) fire(state, firing)
+  if (hasUnseenSignal(firing.history!)) fire(state, firing)
   else state.notifyFiring(firing)
 }
 
@@ -202,10 +207,10 @@ function suspend(state: State, firing: Firing): void {
 export function updateHistory<One extends Firing>(
   state: State,
   firing: One,
-  change: Partial<NonNullable<One['memory']>>,
+  change: Partial<NonNullable<One['history']>>,
 ): void {
   adjustSize(state, firing, -1)
-  Object.assign(firing.memory!, change)
+  Object.assign(firing.history!, change)
   adjustSize(state, firing, 1)
 }
 
@@ -215,7 +220,7 @@ export function replaceAttributes(
   firing: Firing | undefined,
   { previous, headers }: AttributeUpdate,
 ): number {
-  if (firing?.memory === undefined) return 0
+  if (firing?.history === undefined) return 0
   const current = keepAttributes(firing.trace)
   if (hash53(current) !== previous) return Number(current === headers)
   adjustSize(state, firing, -1)
@@ -251,9 +256,9 @@ function closeFiring(state: State, firing: Firing, phase: FiringPhase): void {
   setPhase(firing, phase)
   removeOpenFiring(state, firing)
   indexAttributes(state, firing, 'remove')
-  if (isLong(firing)) retireLong(state, firing)
+  if (isWorkflow(firing)) retireWorkflow(state, firing)
   else addToEnded(state, firing)
-  if (firing.memory !== undefined) state.notify('onDurableEnded', firing)
+  if (firing.history !== undefined) state.notify('onDurableEnded', firing)
 }
 
 function isLive({ phase }: Firing): boolean {
@@ -279,11 +284,11 @@ function adjustBacklogCounts(firing: Firing, sign: 1 | -1): void {
 
 /** Adds or subtracts the size of a firing. A character counts as one byte. */
 function adjustSize(state: State, firing: Firing, sign: 1 | -1): void {
-  const { job, trace, results, memory } = firing
-  if (memory !== undefined && memory.problemJson !== '')
+  const { job, trace, results, history } = firing
+  if (history !== undefined && history.problemJson !== '')
     state.blocked[sign === 1 ? 'add' : 'delete'](firing)
-  if (isLong(firing)) {
-    longStateOf(state).sizeBytes += sign * sizeOfLong(firing)
+  if (isWorkflow(firing)) {
+    historyStateOf(state).sizeBytes += sign * sizeOfWorkflow(firing)
     return
   }
   let sizeBytes = payloadLengthOf(firing) + trace.length + lengthOf(firing)

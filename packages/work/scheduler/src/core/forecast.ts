@@ -12,13 +12,13 @@
 import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
 import { parseJobName } from '../protocol/job-name.ts'
 import { isStaged } from '../protocol/marked-text.ts'
-import { isRestart } from '../protocol/runs.ts'
+import { isRestart } from '../histories/protocol/runs.ts'
 import { callName, idOfCall } from './call-ids.ts'
 import type { Command, Content } from './commands.ts'
 import { makeFiring, makeRun } from './firings.ts'
-import { hasUnseenSignal, isLong } from './long-history.ts'
-import { judgeSignal } from './long-signals.ts'
-import { judgeStart } from './long-starts.ts'
+import { hasUnseenSignal, isWorkflow } from '../histories/core/history.ts'
+import { judgeSignal } from '../histories/core/signals.ts'
+import { judgeStart } from '../histories/core/starts.ts'
 import { hasSignal } from './history.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import type { Firing, Job, ShardRun, State } from './state.ts'
@@ -135,9 +135,9 @@ export class Forecast {
     const state = this.#state
     if (kind === 'signal') {
       const firing = state.firings.get(content.firing)
-      if (firing?.memory === undefined || !this.#isSuspended(firing)) return undefined
+      if (firing?.history === undefined || !this.#isSuspended(firing)) return undefined
       const isStored =
-        firing.memory.signalsLength < content.maxLength && !hasSignal(firing, content.signalId)
+        firing.history.signalsLength < content.maxLength && !hasSignal(firing, content.signalId)
       return isStored ? firing : undefined
     }
     if ((kind === 'launch' || kind === 'post') && isStaged(content.signal?.text)) return undefined
@@ -172,7 +172,7 @@ export class Forecast {
     if (!activatesAtOnce(firing.job)) return false
     const progress = this.#progress.get(firing)
     if (progress !== undefined) return progress.isEnding && progress.wakeAt > 0
-    return firing.phase === 'deferred' && firing.memory!.wakeAt > 0
+    return firing.phase === 'deferred' && firing.history!.wakeAt > 0
   }
 
   #findLeasedRun({ run: id, token }: Content<'timeout'>): ShardRun | undefined {
@@ -188,11 +188,11 @@ export class Forecast {
     isAppend: boolean,
   ): boolean {
     const firing = this.#findLeasedRun(attempt)?.firing
-    const memory = firing?.memory
-    if (firing === undefined || memory === undefined || this.#progress.has(firing)) return false
-    const fits = isAppend || memory.entriesLength + lengthOfEntries(entries) <= maxEntriesLength
-    if (isAppend !== isLong(firing) || from !== memory.entries.length || !fits) return false
-    if (seen < memory.signals.length || problemJson !== '' || memory.problemJson !== '')
+    const history = firing?.history
+    if (firing === undefined || history === undefined || this.#progress.has(firing)) return false
+    const fits = isAppend || history.entriesLength + lengthOfEntries(entries) <= maxEntriesLength
+    if (isAppend !== isWorkflow(firing) || from !== history.entries.length || !fits) return false
+    if (seen < history.signals.length || problemJson !== '' || history.problemJson !== '')
       return false
     this.#progress.set(firing, { record, token: attempt.token, wakeAt, isEnding: false })
     return true
@@ -203,24 +203,25 @@ export class Forecast {
     const run = this.#findLeasedRun(end)
     if (run === undefined || end.ending !== 'succeeded') return undefined
     const { firing } = run
-    const { job, memory, stop } = firing
+    const { job, history, stop } = firing
     if (stop !== '' || job.policy.next.length > 0 || hasQueued(job)) return undefined
-    if (memory === undefined) return run
+    if (history === undefined) return run
     const progress = this.#progress.get(firing)
     // The forecast forgets a checkpoint with its record, so the end must be in the same one.
     if (progress?.token !== end.token || progress.record !== record) return undefined
-    const repliesToParent = isLong(firing) && firing.memory.replyTag !== '' && progress.wakeAt === 0
+    const repliesToParent =
+      isWorkflow(firing) && firing.history.replyTag !== '' && progress.wakeAt === 0
     return repliesToParent ? undefined : run
   }
 
   #addEnd(firing: Firing): boolean {
-    const { job, memory } = firing
+    const { job, history } = firing
     // The end of such a firing sets the next time of its job.
-    if (memory === undefined) return job.timing.fixedDelayMs === 0
+    if (history === undefined) return job.timing.fixedDelayMs === 0
     const progress = this.#progress.get(firing)!
     progress.isEnding = true
     // The sender of a cancellation waits for the checkpoint that answers it.
-    if (hasUnseenSignal(memory)) return false
+    if (hasUnseenSignal(history)) return false
     // The offer of a permit can wake only a firing that is suspended.
     if (this.#state.claims.has(firing.id)) return false
     return progress.wakeAt === 0 || progress.wakeAt >= this.#now() + minLingeringSleepMs

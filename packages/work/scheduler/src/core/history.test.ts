@@ -8,11 +8,11 @@ function begin() {
   const core = new Core()
   core.define('ship@1')
   const firing = core.call('ship@1', { key: 'one' })
-  return { core, state: core.state, firing, memory: firing.memory! }
+  return { core, state: core.state, firing, history: firing.history! }
 }
 
 it('entries are added once, without a gap, within their limit, and by the newest attempt alone', () => {
-  const { core, state, firing, memory } = begin()
+  const { core, state, firing, history } = begin()
   const old = { ...core.start(firing) }
   core.save(old, { entries: ['a'] })
   core.end(old, 'lost')
@@ -23,7 +23,7 @@ it('entries are added once, without a gap, within their limit, and by the newest
     core.save(run, { entries: ['a', 'b'] }),
     core.save(run, { from: 2, entries: ['x'.repeat(maxEntriesLength - 4)] }),
   ]
-  assert.deepEqual([answers, memory.entries, state.sizeBytes], [[0, 0, 1, 0], ['a', 'b'], 4])
+  assert.deepEqual([answers, history.entries, state.sizeBytes], [[0, 0, 1, 0], ['a', 'b'], 4])
   assert.equal(core.save(run, { from: 2, entries: ['x'.repeat(maxEntriesLength - 5)] }), 1)
 })
 
@@ -56,17 +56,17 @@ it('an unseen signal wakes a suspended or dead firing, but not one whose start i
   const later = core.call('ship@1', { at: 9000 })
   core.signal(later, 'b')
   assert.deepEqual(
-    [firing.phase, later.phase, later.memory!.signals.length],
+    [firing.phase, later.phase, later.history!.signals.length],
     ['active', 'deferred', 1],
   )
 })
 
 it('a signal is stored within the limit, and only once however many enqueues follow', () => {
-  const { core, state, firing, memory } = begin()
+  const { core, state, firing, history } = begin()
   const send = (ids: string[], max: number) => ids.map((id) => core.signal(firing, id, max))
   assert.deepEqual(send(['a', 'b'], 102), [1, 0])
   assert.deepEqual(
-    [memory.signals.map(({ at, text }) => [at, text]), state.sizeBytes],
+    [history.signals.map(({ at, text }) => [at, text]), state.sizeBytes],
     [[[1000, 'a!']], 102],
   )
   for (let i = 0; i < 20; i++) core.call('other')

@@ -25,25 +25,25 @@ export function createHistory(job: string): History | undefined {
 }
 
 export function indexDurable({ durables }: State, firing: Firing): void {
-  if (firing.memory !== undefined) durables.set(callName(firing.job.name, firing.key), firing)
+  if (firing.history !== undefined) durables.set(callName(firing.job.name, firing.key), firing)
 }
 
-export function unindexDurable({ durables, long }: State, firing: Firing): void {
-  long?.largeResults.delete(firing)
-  if (firing.memory !== undefined) durables.delete(callName(firing.job.name, firing.key))
+export function unindexDurable({ durables, histories }: State, firing: Firing): void {
+  histories?.largeResults.delete(firing)
+  if (firing.history !== undefined) durables.delete(callName(firing.job.name, firing.key))
 }
 
-export function hasSignal({ memory }: Firing, signalId: string): boolean {
-  const { signalIds } = memory!
+export function hasSignal({ history }: Firing, signalId: string): boolean {
+  const { signalIds } = history!
   if (signalIds.length <= minGrowingLength) return signalIds.includes(hash53(signalId))
   if (!signalIdSets.has(signalIds)) signalIdSets.set(signalIds, new Set(signalIds))
   return signalIdSets.get(signalIds)!.has(hash53(signalId))
 }
 
-export function addSignalId(memory: History, signalId: string): void {
+export function addSignalId(history: History, signalId: string): void {
   const hash = hash53(signalId)
-  memory.signalIds = extend(memory.signalIds, [hash])
-  signalIdSets.get(memory.signalIds)?.add(hash)
+  history.signalIds = extend(history.signalIds, [hash])
+  signalIdSets.get(history.signalIds)?.add(hash)
 }
 
 /** Returns the list with the items at its end, in a time that does not depend on its length. */
@@ -54,15 +54,15 @@ export function extend<Item>(list: readonly Item[], items: readonly Item[]): rea
 }
 
 /** Whether the work of a durable firing has ended, and the firing remains only as an incident. */
-export function isOver({ memory }: Firing): boolean {
-  return marksEnd(memory!)
+export function isOver({ history }: Firing): boolean {
+  return marksEnd(history!)
 }
 
-export function lengthOf({ memory }: Firing): number {
-  return memory === undefined ? 0 : memory.entriesLength + memory.signalsLength
+export function lengthOf({ history }: Firing): number {
+  return history === undefined ? 0 : history.entriesLength + history.signalsLength
 }
 
 /** Returns when a deferred firing is due. */
-export function dueAtOf({ memory, scheduledAt }: Firing): number {
-  return memory?.wakeAt || scheduledAt
+export function dueAtOf({ history, scheduledAt }: Firing): number {
+  return history?.wakeAt || scheduledAt
 }

@@ -130,7 +130,7 @@ export function priorityOf({ firing }: ShardRun): number {
 
 /** The id of the run, or of the earlier run whose place in the queue it has. */
 export function placeOf({ firing, offset }: ShardRun): number {
-  return (firing.memory && slotWaits.get(firing)?.place) ?? offset
+  return (firing.history && slotWaits.get(firing)?.place) ?? offset
 }
 
 export function rankOf(run: ShardRun): number {

@@ -19,9 +19,9 @@ export interface Limits {
   readonly maxOpenBytes: number
   /** The maximum number of ids that are remembered only because they are not old enough. */
   readonly maxDisplacedIds?: number
-  /** The maximum total size of open long histories, which do not count towards `maxOpenBytes`. */
+  /** The maximum total size of open workflow histories, which do not count towards `maxOpenBytes`. */
   readonly maxHistoryBytes?: number
-  /** The maximum number of signals in one long history that no attempt has seen. */
+  /** The maximum number of signals in one workflow history that no attempt has seen. */
   readonly maxUnseenSignals?: number
   /** The maximum number of evicted firings. Further ones stay in memory. */
   readonly maxEvicted?: number
@@ -35,7 +35,7 @@ export const defaultLimits: Limits = {
   maxOpenBytes: 128 * 2 ** 20,
 }
 
-export const defaultLongLimits = { maxHistoryBytes: 256 * 2 ** 20, maxUnseenSignals: 2 ** 16 }
+export const defaultHistoryLimits = { maxHistoryBytes: 256 * 2 ** 20, maxUnseenSignals: 2 ** 16 }
 
 export const defaultEvictionLimits = { maxEvicted: 5_000_000, evictAfterMs: 60_000 }
 
@@ -78,16 +78,21 @@ export function describeEvictedLimit({ stubs }: State, { maxEvicted = Infinity }
 }
 
 /** Whether idle firings should be evicted early, well before a job reaches a limit. */
-export function hasMemoryPressure({ firings, sizeBytes, long }: State, limits: Limits): boolean {
-  const { maxOpen, maxOpenBytes, maxHistoryBytes = defaultLongLimits.maxHistoryBytes } = limits
+export function hasMemoryPressure(
+  { firings, sizeBytes, histories }: State,
+  limits: Limits,
+): boolean {
+  const { maxOpen, maxOpenBytes, maxHistoryBytes = defaultHistoryLimits.maxHistoryBytes } = limits
   if (16 * firings.size > maxOpen || 8 * sizeBytes > maxOpenBytes) return true
-  return 16 * (long?.sizeBytes ?? 0) > maxHistoryBytes
+  return 16 * (histories?.sizeBytes ?? 0) > maxHistoryBytes
 }
 
 /** Whether evicted firings of the job that are not due fit into memory. */
 export function hasRoomToWake(state: State, limits: Limits, job: Job): boolean {
-  const { maxHistoryBytes = defaultLongLimits.maxHistoryBytes } = limits
-  return shortageOf(state, limits, job) === '' && 2 * (state.long?.sizeBytes ?? 0) < maxHistoryBytes
+  const { maxHistoryBytes = defaultHistoryLimits.maxHistoryBytes } = limits
+  return (
+    shortageOf(state, limits, job) === '' && 2 * (state.histories?.sizeBytes ?? 0) < maxHistoryBytes
+  )
 }
 
 /** Returns why no new id can be remembered, or an empty string if it can. */

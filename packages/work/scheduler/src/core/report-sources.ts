@@ -6,8 +6,8 @@ import type { Content } from './commands.ts'
 import type { Firing, Job, State } from './state.ts'
 
 /** Call this when the work of a firing has ended. */
-export function reportEnd({ reports, at }: State, { id, job, key, memory }: Firing): void {
-  const report = memory && readReport(memory)
+export function reportEnd({ reports, at }: State, { id, job, key, history }: Firing): void {
+  const report = history && readReport(history)
   if (report !== undefined) reports.add({ family: familyOf(job.name), key, firing: id, at }, report)
 }
 

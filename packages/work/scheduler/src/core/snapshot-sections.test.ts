@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { list, text } from '@settee/kit/internal/fields'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
-import { LongCore } from '../../test/support/core/long.ts'
+import { HistoryCore } from '../../test/support/core/histories.ts'
 import { withAttributes } from '../protocol/attributes.ts'
 import { findByAttributes } from './attributes.ts'
 import { readSections } from './snapshot-sections.ts'
@@ -12,7 +12,7 @@ import { State } from './state.ts'
 const readerOf = (writer: ByteWriter) => new ByteReader(Buffer.from(writer.bytes()))
 
 it('a snapshot keeps the index of attributes, and the fact that runs are in use', () => {
-  const core = new LongCore()
+  const core = new HistoryCore()
   for (const [key, customer] of ['ax', 'by', 'cx'])
     core.launch(key!, '[1]', { trace: withAttributes('', { customer: customer! }) })
   core.apply('prepareRun', { job: core.job.name, key: 'd', wasUsed: false, latest: undefined })

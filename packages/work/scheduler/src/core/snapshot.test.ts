@@ -6,11 +6,11 @@ import { State } from './state.ts'
 import { contentOf } from '../../test/support/core/content.ts'
 import { liveDurably, liveFully } from '../../test/support/core/core.ts'
 import { liveEvicted } from '../../test/support/core/evicted.ts'
-import { liveLong } from '../../test/support/core/long.ts'
+import { liveWithWorkflows } from '../../test/support/core/histories.ts'
 import {
   goldenDurableSnapshot,
   goldenEvictedSnapshot,
-  goldenLongSnapshot,
+  goldenWorkflowSnapshot,
   goldenSnapshot,
 } from '../../test/support/core/golden.ts'
 
@@ -24,7 +24,7 @@ function restore(hex: string): State {
 const cases = [
   { live: liveFully, old: goldenSnapshot, oldHead: '00', flags: '000000' },
   { live: liveDurably, old: goldenDurableSnapshot, oldHead: '00', flags: '000000' },
-  { live: liveLong, old: goldenLongSnapshot, oldHead: '01', flags: '010000' },
+  { live: liveWithWorkflows, old: goldenWorkflowSnapshot, oldHead: '01', flags: '010000' },
   { live: liveEvicted, old: goldenEvictedSnapshot, oldHead: '0201', flags: '010100' },
 ]
 

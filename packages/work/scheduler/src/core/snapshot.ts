@@ -1,6 +1,6 @@
 /**
  * The whole state as bytes: format, counters, calendars, jobs, open and ended firings, recent calls.
- * Then follow the parts for long histories (since version 2), evicted firings (3) and partitions (4),
+ * Then follow the parts for workflow histories (since version 2), evicted firings (3) and partitions (4),
  * each only if its flag is set, the parts of snapshot-sections.ts (5), and the reports.
  */
 import { taskPhases } from '@settee/kit/internal'
@@ -22,13 +22,18 @@ import { specFields } from './commands.ts'
 import { readStubs, refersToRows, writeStubs } from './eviction/snapshot.ts'
 import { addRows, storedRows, withoutRows } from './eviction/stored-rows.ts'
 import { makeFiring, makeRun, addOpenFiring } from './firings.ts'
-import { isLong } from './long-history.ts'
-import { readLongFiring, readLongState, writeLongFiring, writeLongState } from './long-snapshot.ts'
+import { isWorkflow } from '../histories/core/history.ts'
+import {
+  readWorkflowFiring,
+  readHistoryState,
+  writeWorkflowFiring,
+  writeHistoryState,
+} from '../histories/core/snapshot.ts'
 import { indexDurable } from './history.ts'
 import { readPartition, writePartition } from './partitions/snapshot.ts'
 import { readSections, writeSections } from './snapshot-sections.ts'
 import {
-  type LongFields,
+  type WorkflowFields,
   type History,
   causes,
   endings,
@@ -71,20 +76,20 @@ const firingFields = struct({
   trace: text, phase: oneOf(firingPhases), stop, endedAt: uint, count: uint, runs: list(run),
 })
 // prettier-ignore
-const memory = struct<Omit<History, keyof LongFields | 'rows'>>({
+const history = struct<Omit<History, keyof WorkflowFields | 'rows'>>({
   entries: list(text), signals: storedSignals, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
   seen: uint, wakeAt: uint, problemJson: text,
 })
 
 export function writeSnapshot(writer: ByteWriter, state: State): void {
-  const hasLong = state.long !== undefined
+  const hasWorkflows = state.histories !== undefined
   const hasRows = refersToRows(state)
   format.write(writer, newestVersion)
-  flag.write(writer, hasLong)
+  flag.write(writer, hasWorkflows)
   flag.write(writer, hasRows)
   flag.write(writer, state.partition !== undefined)
   counters.write(writer, state)
-  createBodyCodec(state, hasLong, hasRows).write(writer, {
+  createBodyCodec(state, hasWorkflows, hasRows).write(writer, {
     lastToken: state.leases.lastToken,
     calendars: Array.from(state.calendars, ([name, except]) => ({ name, except })),
     jobs: [...state.jobs.values()],
@@ -92,7 +97,7 @@ export function writeSnapshot(writer: ByteWriter, state: State): void {
     ended: Array.from(state.ended, ([name, entries]) => ({ name, entries })),
     recentCalls: state.recentCalls.save(),
   })
-  if (hasLong) writeLongState(writer, state)
+  if (hasWorkflows) writeHistoryState(writer, state)
   if (hasRows) writeStubs(writer, state)
   if (state.partition) writePartition(writer, state.partition)
   writeSections(writer, state)
@@ -102,11 +107,11 @@ export function writeSnapshot(writer: ByteWriter, state: State): void {
 /** Reads a snapshot into an empty state. */
 export function readSnapshot(reader: ByteReader, state: State): void {
   const version = format.read(reader)
-  const hasLong = version >= 3 ? flag.read(reader) : version === 2
+  const hasWorkflows = version >= 3 ? flag.read(reader) : version === 2
   const hasRows = version >= 4 ? flag.read(reader) : version === 3
   const hasPartition = version >= 5 ? flag.read(reader) : version === 4
   Object.assign(state, counters.read(reader))
-  const body = createBodyCodec(state, hasLong, hasRows).read(reader)
+  const body = createBodyCodec(state, hasWorkflows, hasRows).read(reader)
   state.leases.lastToken = body.lastToken
   for (const { name, except } of body.calendars) state.calendars.set(name, except)
   for (const { name, entries } of body.ended) state.ended.set(name, [...entries])
@@ -116,7 +121,7 @@ export function readSnapshot(reader: ByteReader, state: State): void {
       if (one.phase !== 'done') state.leases.restore(one)
   }
   state.recentCalls.restore(body.recentCalls)
-  if (hasLong) readLongState(reader, state)
+  if (hasWorkflows) readHistoryState(reader, state)
   if (hasRows) readStubs(reader, state)
   if (hasPartition) readPartition(reader, state)
   if (version >= 5) readSections(reader, state)
@@ -124,7 +129,7 @@ export function readSnapshot(reader: ByteReader, state: State): void {
 }
 
 /** Jobs are added to the state as they are read, because firings refer to them. */
-function createBodyCodec(state: State, hasLong: boolean, hasRows: boolean) {
+function createBodyCodec(state: State, hasWorkflows: boolean, hasRows: boolean) {
   const jobs = list<Job>({
     write: (writer, job) => jobFields.write(writer, job),
     read(reader) {
@@ -136,11 +141,11 @@ function createBodyCodec(state: State, hasLong: boolean, hasRows: boolean) {
     write(writer, whole) {
       const one = withoutRows(whole)
       text.write(writer, one.job.name)
-      firingFields.write(writer, isLong(one) ? { ...one, payload: '' } : one)
-      if (hasLong) flag.write(writer, isLong(one))
-      if (isLong(one)) writeLongFiring(writer, one)
-      else if (one.memory !== undefined) memory.write(writer, one.memory)
-      if (hasRows) rows.write(writer, one.memory?.rows)
+      firingFields.write(writer, isWorkflow(one) ? { ...one, payload: '' } : one)
+      if (hasWorkflows) flag.write(writer, isWorkflow(one))
+      if (isWorkflow(one)) writeWorkflowFiring(writer, one)
+      else if (one.history !== undefined) history.write(writer, one.history)
+      if (hasRows) rows.write(writer, one.history?.rows)
     },
     read(reader) {
       const job = state.jobs.get(text.read(reader))!
@@ -153,8 +158,8 @@ function createBodyCodec(state: State, hasLong: boolean, hasRows: boolean) {
         ),
       )
       Object.assign(one, fields, { runs })
-      if (hasLong && flag.read(reader)) readLongFiring(reader, one)
-      else if (one.memory !== undefined) Object.assign(one.memory, memory.read(reader))
+      if (hasWorkflows && flag.read(reader)) readWorkflowFiring(reader, one)
+      else if (one.history !== undefined) Object.assign(one.history, history.read(reader))
       const stored = hasRows ? rows.read(reader) : undefined
       if (stored !== undefined) addRows(one, stored)
       return one

@@ -97,8 +97,8 @@ export interface StoredRows extends RowRef {
   readonly payloadLength: number
 }
 
-/** What only a firing with a long history has; see protocol/long-history.ts. */
-export interface LongFields {
+/** What only a workflow has; see histories/protocol/history.ts. */
+export interface WorkflowFields {
   /** `summary` and `result` come from the last checkpoint that had them. @format */
   summary: string
   result: string
@@ -114,7 +114,7 @@ export interface LongFields {
  * What a durable firing stores; see protocol/durable.ts. The lists of an open firing may grow
  * in place.
  */
-export interface History extends Partial<LongFields> {
+export interface History extends Partial<WorkflowFields> {
   entries: readonly string[]
   signals: readonly StoredSignal[]
   /**
@@ -157,7 +157,7 @@ export interface Firing {
   count: number
   runs: readonly ShardRun[]
   /** Undefined unless the firing is durable. */
-  readonly memory: History | undefined
+  readonly history: History | undefined
 }
 
 /**
@@ -205,7 +205,7 @@ export interface StateListener {
   onRun?(run: ShardRun): void
   /** A durable firing has a new signal. */
   onSignal?(firing: Firing): void
-  /** A long history has new entries. */
+  /** A workflow history has new entries. */
   onEntries?(firing: Firing, entries: readonly string[]): void
   /** An evicted firing has a delivery. Without an id, all of the job's were cancelled. */
   onStub?(job: Job, id?: number): void
@@ -229,14 +229,14 @@ interface Staged {
   sizeBytes: number
 }
 
-/** The part of the state that exists once a long history has been used. */
-export class LongState {
-  /** The size of all open long histories and staged texts. */
+/** The part of the state that exists once a workflow history has been used. */
+export class HistoryState {
+  /** The size of all open workflow histories and staged texts. */
   sizeBytes = 0
   /** When a firing last ended whose entries the lists of ended firings do not have. */
   omittedAt = 0
   readonly staged = new Map<string, Staged>()
-  /** The ended firings that have a large result, oldest first; see long-ended.ts. */
+  /** The ended firings that have a large result, oldest first; see histories/core/ended.ts. */
   readonly largeResults = new Set<Firing>()
   /** When each `callName` was erased, oldest first, for the archives of nodes that were away. */
   readonly erasures = new Map<string, number>()
@@ -265,11 +265,11 @@ export class State {
   readonly reports = new Reports()
   /** The claims of workflows on limits, by the id of the firing. */
   readonly claims = new Map<number, StoredClaims>()
-  /** Undefined until the first long history is used. */
-  long?: LongState
+  /** Undefined until the first workflow history is used. */
+  histories?: HistoryState
   /** Undefined unless the scheduler has partitions. */
   partition?: PartitionState
-  /** Set once a start may have a head; see protocol/runs.ts. */
+  /** Set once a start may have a head; see histories/protocol/runs.ts. */
   hasRuns?: true
   /** Undefined until the first attribute is stored. */
   attributeIndex?: AttributeIndex

@@ -25,7 +25,7 @@ export class StuckFirings {
 
   /** Call this when an attempt has ended. */
   noteEnd({ firing, consumer }: ShardRun): void {
-    if (firing.memory === undefined) return
+    if (firing.history === undefined) return
     const profile = this.#ports.roster.members.get(consumer)?.profile
     if (!isStuck(firing)) return void this.#tried.delete(firing)
     if (profile !== undefined)
@@ -60,6 +60,6 @@ export class StuckFirings {
   }
 }
 
-function isStuck({ memory }: Firing): boolean {
-  return memory !== undefined && awaitsNewCode(memory)
+function isStuck({ history }: Firing): boolean {
+  return history !== undefined && awaitsNewCode(history)
 }

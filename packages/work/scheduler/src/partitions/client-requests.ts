@@ -2,11 +2,11 @@
 import { messageOf, type Access } from '@settee/kit/internal'
 import { firingOfRequest, startOrdinarily } from '../client/partitions/request-router.ts'
 import { indexOf } from '../core/partitions/layout.ts'
-import { resolveText, stageKeyOf } from '../core/staging.ts'
+import { resolveText, stageKeyOf } from '../histories/core/staging.ts'
 import { isolationOfRun } from '../core/suspects.ts'
 import { jobError } from '../errors.ts'
 import type { EagerRequest } from '../protocol/eager.ts'
-import { hasLongHistory } from '../protocol/job-name.ts'
+import { isWorkflowJob } from '../protocol/job-name.ts'
 import { parseMark, stagedRef } from '../protocol/marked-text.ts'
 import type { ShareAssignments, ShareJoin, SharePoll } from '../protocol/partitions.ts'
 import type { Profile } from '../protocol/worker-api.ts'
@@ -92,7 +92,7 @@ export class ClientRequests {
     holdsRun: ({ worker, token }) =>
       this.#scheduler.roster.members.get(worker)?.runs.has(token) ?? false,
     readStaged: ({ job, text }) => resolveText(this.#scheduler.state, job, text),
-    unstage: ({ job, stageId }) => this.#scheduler.longHistories.staging.unstage(job, stageId),
+    unstage: ({ job, stageId }) => this.#scheduler.histories.staging.unstage(job, stageId),
   }
 
   #answer(session: Session, name: string, request: unknown): Promise<unknown> {
@@ -146,7 +146,7 @@ export class ClientRequests {
     job: string,
   ): Promise<unknown> {
     const mayRefer =
-      this.#scheduler.isSecondary && hasLongHistory(job) && (name === 'launch' || name === 'post')
+      this.#scheduler.isSecondary && isWorkflowJob(job) && (name === 'launch' || name === 'post')
     if (!mayRefer) return this.#answer(session, name, request)
     const { call, signal, text } = request as StagedRefs
     const stageIds = [call?.payload, signal?.text, text]

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createSeededRandom, openGuard, silentMeter, silentTracer } from '@settee/kit'
-import { callOf } from '../../test/support/server/long.ts'
+import { callOf } from '../../test/support/server/histories.ts'
 import { findId, PartitionedCluster } from '../../test/support/server/partitioned.ts'
 import { Worker } from '../client/worker.ts'
 import { indexOf } from '../core/partitions/layout.ts'

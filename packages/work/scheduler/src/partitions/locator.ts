@@ -10,7 +10,7 @@ import { isNews, listSettled, type Settled } from '../core/partitions/messages.t
 import { holdsId } from '../core/partitions/ownership.ts'
 import type { PartitionState } from '../core/partitions/state.ts'
 import { jobError, movedError } from '../errors.ts'
-import { familyOf, hasLongHistory, parseJobName } from '../protocol/job-name.ts'
+import { familyOf, isWorkflowJob, parseJobName } from '../protocol/job-name.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import type { CallPartition, ServiceHandlers } from './services.ts'
 
@@ -43,7 +43,7 @@ export class Locator {
     holds: ({ job, id, version }) => {
       const partition = this.requireLayout(version)
       const isHeld = holdsId(this.#scheduler.state, job, id)
-      return { isHeld, settled: !isHeld && hasLongHistory(job) ? listSettled(partition) : [] }
+      return { isHeld, settled: !isHeld && isWorkflowJob(job) ? listSettled(partition) : [] }
     },
     listIds: ({ owner, version }) => {
       const partition = this.requireLayout(version)

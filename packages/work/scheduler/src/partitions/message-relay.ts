@@ -2,10 +2,10 @@
 import { backoffMs, messageOf, runWithContext, sleep } from '@settee/kit/internal'
 import type { Envelope } from '../core/partitions/commands.ts'
 import { ownerOf } from '../core/partitions/layout.ts'
-import { startsTarget } from '../core/restarts.ts'
+import { startsTarget } from '../histories/core/restarts.ts'
 import { movedError } from '../errors.ts'
-import { measureBytes } from '../protocol/long-fields.ts'
-import type { Reply } from '../protocol/long-history.ts'
+import { measureBytes } from '../histories/protocol/fields.ts'
+import type { Reply } from '../histories/protocol/history.ts'
 import { ignoreLostHistory } from '../server/eviction/failures.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { nextHop, type Locator } from './locator.ts'
@@ -130,7 +130,7 @@ export class MessageRelay {
   }
 
   async #receive(from: number, envelopes: readonly Envelope[]): Promise<(Reply | null)[]> {
-    const { state, writer, eviction, longHistories } = this.#scheduler
+    const { state, writer, eviction, histories } = this.#scheduler
     const { job, id } = envelopes[0]!.target
     const findReceipt = ({ sequence }: Envelope) =>
       state.partition!.inboxes.get(from)?.receipts.get(sequence)
@@ -142,7 +142,7 @@ export class MessageRelay {
           : message.kind === 'start',
       )
       const cost = { sizeBytes: measureBytes(envelopes), startCount: start ? 1 : 0 }
-      const { admission } = longHistories
+      const { admission } = histories
       const shortage = start
         ? admission.findStartShortage(start.target.job, { ...cost, startCount: 0 })
         : ''

@@ -24,6 +24,7 @@ import { clientExchanges, createClientListener } from '../server/listener.ts'
 import type { PartitionPeers } from '../server/partition-peers.ts'
 import type { PartitionProvider } from '../server/partitioning.ts'
 import type { Scheduler } from '../server/scheduler.ts'
+import { decodeClientJson, encodeClientJson } from './client-json.ts'
 import { ClientSession } from './client-session.ts'
 import { PartitionIncidents } from './incidents.ts'
 import type { MeasurementRelay } from './measurement-relay.ts'
@@ -186,7 +187,10 @@ export class PartitionNode {
 
   readonly call = (async (partition: number, name: string, request: unknown): Promise<unknown> => {
     try {
-      return await this.host.call(partition, { name, request } satisfies ServiceCall)
+      if (name !== 'client')
+        return await this.host.call(partition, { name, request } satisfies ServiceCall)
+      const forwarded: ServiceCall = { name, request: encodeClientJson(request) }
+      return decodeClientJson(await this.host.call(partition, forwarded))
     } catch (cause) {
       if (isSetteeError(cause, 'SETTEE_CLUSTER_NODE_AWAY'))
         throw jobError('SETTEE_JOB_BUSY', cause.message, { cause })
@@ -242,6 +246,10 @@ export class PartitionNode {
     if (led === undefined)
       throw jobError('SETTEE_JOB_BUSY', `partition ${index} is changing its leader`)
     const { services } = led
+    if (name === 'client')
+      return Promise.resolve(services.client(decodeClientJson(request) as never)).then(
+        encodeClientJson,
+      )
     if (Object.hasOwn(services, name)) return services[name as keyof Services](request as never)
     throw jobError(
       'SETTEE_JOB_REFUSED',

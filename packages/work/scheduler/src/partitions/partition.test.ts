@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { callOf, job, signalOf, startOf } from '../../test/support/server/long.ts'
+import { callOf, job, signalOf, startOf } from '../../test/support/server/histories.ts'
 import { findId, PartitionedCluster } from '../../test/support/server/partitioned.ts'
 import { HandledRun, type Run } from '../client/run.ts'
 import { never } from '../protocol/durable.ts'
-import { decodeReply } from '../protocol/long-history.ts'
+import { decodeReply } from '../histories/protocol/history.ts'
 import type { Envelope } from '../core/partitions/commands.ts'
 
 const waitForever = (): Promise<void> => new Promise(() => {})
@@ -40,7 +40,7 @@ for (const hasFilter of [true, false]) {
     assert.equal(await cluster.ask('launch', { call: callOf(id) }), 'stored')
     await cluster.restart(2)
     assert.deepEqual(await deliverSignal(cluster, id), [null])
-    assert.deepEqual(cluster.clusters[2]!.scheduler.durables.firingOf(job, id).memory!.signals, [])
+    assert.deepEqual(cluster.clusters[2]!.scheduler.durables.firingOf(job, id).history!.signals, [])
   })
 }
 
@@ -91,14 +91,14 @@ it('a signal to a workflow in the same partition overtakes no message in the out
   const signal = (from: number, text: string) => {
     const progress = { from, entries: [text], seen: 0, wakeAt: 0, problemJson: '' }
     const effects = [signalOf(text, id)]
-    return scheduler.longHistories.attempts.append('bob', token, { ...progress, effects })
+    return scheduler.histories.attempts.append('bob', token, { ...progress, effects })
   }
   cluster.partitions[1]!.pause.begin('backup', 1000)
   await signal(0, 'first')
   await cluster.ask('launch', { call: callOf(id) })
   await signal(1, 'second')
   await cluster.pass(3000)
-  const { signals } = scheduler.durables.firingOf(job, id).memory!
+  const { signals } = scheduler.durables.firingOf(job, id).history!
   assert.deepEqual(
     signals.map(({ text }) => text),
     ['first', 'second'],
@@ -134,7 +134,7 @@ it('a parent gets the last signal of a child before its end, also after a change
   await cluster.restart(1)
   cluster.refused.clear()
   await cluster.pass(1500)
-  const { signals } = cluster.clusters[0]!.scheduler.durables.firingOf(job, parent).memory!
+  const { signals } = cluster.clusters[0]!.scheduler.durables.firingOf(job, parent).history!
   assert.deepEqual(
     signals.map(({ text }) => decodeReply(text)?.kind ?? text),
     ['last', 'ended'],

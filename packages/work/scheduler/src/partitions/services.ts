@@ -5,7 +5,7 @@ import type { Envelope } from '../core/partitions/commands.ts'
 import type { Layout } from '../core/partitions/layout.ts'
 import type { Settled } from '../core/partitions/messages.ts'
 import type { PartitionReport } from '../core/partitions/revise.ts'
-import type { Reply } from '../protocol/long-history.ts'
+import type { Reply } from '../histories/protocol/history.ts'
 import type { ModuleIncident } from '../server/shared-incidents.ts'
 
 /** The connection of a client to one node. */

@@ -8,8 +8,8 @@
 import { exchange } from '@settee/bolt/internal'
 import { flag, list, oneOf, optional, struct, uint } from '@settee/kit/internal/fields'
 import { callFields, report } from './frames.ts'
-import { longCheckpoint } from './long-fields.ts'
-import type { LongCheckpoint } from './long-history.ts'
+import { workflowCheckpoint } from '../histories/protocol/fields.ts'
+import type { WorkflowCheckpoint } from '../histories/protocol/history.ts'
 import { enqueueVerdicts, maxHeld, type Call, type EnqueueVerdict } from './worker-api.ts'
 import type { Report, ReportReceipt } from './worker-api.ts'
 
@@ -26,7 +26,7 @@ export interface EagerRequest {
   readonly call: Call
   /** The worker's estimate of the scheduler's time, on which the checkpoint is based. */
   readonly at: number
-  readonly checkpoint: LongCheckpoint
+  readonly checkpoint: WorkflowCheckpoint
 }
 
 export interface EagerResponse {
@@ -57,7 +57,7 @@ export const maxClockErrorMs = 50
 export const maxEagerLength = 2 ** 14
 
 /** Whether a checkpoint can be stored before its attempt has begun. */
-export function mayBeFirst(checkpoint: LongCheckpoint): boolean {
+export function mayBeFirst(checkpoint: WorkflowCheckpoint): boolean {
   const { from, entries, seen, wakeAt, problemJson, effects = [], result } = checkpoint
   const isPlain = problemJson === '' && effects.length === 0 && result === undefined
   const length = entries.reduce((sum, entry) => sum + entry.length + 1, 0)
@@ -81,7 +81,11 @@ export const eagerExchanges = {
   time: exchange('time', struct({}), uint),
   start: exchange(
     'start',
-    struct<EagerRequest>({ call: struct<Call>(callFields), at: uint, checkpoint: longCheckpoint }),
+    struct<EagerRequest>({
+      call: struct<Call>(callFields),
+      at: uint,
+      checkpoint: workflowCheckpoint,
+    }),
     struct<EagerResponse>({
       verdict: oneOf(enqueueVerdicts),
       at: uint,

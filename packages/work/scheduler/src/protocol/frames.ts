@@ -35,7 +35,7 @@ import type {
   Stop,
 } from './worker-api.ts'
 import { checkpoint, storedSignals } from './durable.ts'
-import { historyPage, longCheckpoint, longText } from './long-fields.ts'
+import { historyPage, workflowCheckpoint, largeText } from '../histories/protocol/fields.ts'
 import { managedName, managedPage, putRequest } from './managed.ts'
 
 const maxLabels = 1000
@@ -80,7 +80,7 @@ export const profile: Field<Profile> = {
 }
 
 export const heldRuns = struct<HeldRuns>({ running: tokens, ending: tokens, isDraining: flag })
-const startFields = struct<Omit<Start, 'memory' | 'history' | 'isDecision'>>({
+const startFields = struct<Omit<Start, 'sagaHistory' | 'history' | 'isDecision'>>({
   token: uint,
   job: text,
   jobId: uint,
@@ -97,25 +97,27 @@ const startFields = struct<Omit<Start, 'memory' | 'history' | 'isDecision'>>({
   trace: text,
 })
 /** The form of a start's history and of an outcome's checkpoint. */
-const form = oneOf(['none', 'short', 'long'])
-const startForm = oneOf(['none', 'short', 'long', 'decision'])
-const memory = struct({ at: uint, entries: list(text), signals: storedSignals })
-const longStart = struct({ payload: longText, history: historyPage })
+const form = oneOf(['none', 'saga', 'workflow'])
+const startForm = oneOf(['none', 'saga', 'workflow', 'decision'])
+const sagaHistory = struct({ at: uint, entries: list(text), signals: storedSignals })
+const workflowStart = struct({ payload: largeText, history: historyPage })
 const start: Field<Start> = {
   write(writer, value) {
     const { history, payload } = value
     startFields.write(writer, history ? { ...value, payload: '' } : value)
-    const longForm = value.isDecision ? 'decision' : 'long'
-    startForm.write(writer, history ? longForm : value.memory ? 'short' : 'none')
-    if (history) longStart.write(writer, { payload, history })
-    else if (value.memory) memory.write(writer, value.memory)
+    const workflowForm = value.isDecision ? 'decision' : 'workflow'
+    startForm.write(writer, history ? workflowForm : value.sagaHistory ? 'saga' : 'none')
+    if (history) workflowStart.write(writer, { payload, history })
+    else if (value.sagaHistory) sagaHistory.write(writer, value.sagaHistory)
   },
   read(reader) {
     const fields = startFields.read(reader)
     const kind = startForm.read(reader)
-    if (kind === 'decision') return { ...fields, ...longStart.read(reader), isDecision: true }
-    if (kind === 'long') return Object.assign(fields, longStart.read(reader))
-    return Object.assign(fields, { memory: kind === 'short' ? memory.read(reader) : undefined })
+    if (kind === 'decision') return { ...fields, ...workflowStart.read(reader), isDecision: true }
+    if (kind === 'workflow') return Object.assign(fields, workflowStart.read(reader))
+    return Object.assign(fields, {
+      sagaHistory: kind === 'saga' ? sagaHistory.read(reader) : undefined,
+    })
   },
 }
 export const assignments = struct<Omit<Assignments, 'tickets'>>({
@@ -157,13 +159,13 @@ const note = struct<Note>({
 /** A checkpoint has the long form if it has `effects`. */
 const lastCheckpoint: Field<Outcome['checkpoint']> = {
   write(writer, value) {
-    form.write(writer, value?.effects ? 'long' : value ? 'short' : 'none')
-    if (value) (value.effects ? longCheckpoint : checkpoint).write(writer, value)
+    form.write(writer, value?.effects ? 'workflow' : value ? 'saga' : 'none')
+    if (value) (value.effects ? workflowCheckpoint : checkpoint).write(writer, value)
   },
   read(reader) {
     const kind = form.read(reader)
     if (kind === 'none') return undefined
-    return kind === 'short' ? checkpoint.read(reader) : longCheckpoint.read(reader)
+    return kind === 'saga' ? checkpoint.read(reader) : workflowCheckpoint.read(reader)
   },
 }
 const outcome = struct<Outcome>({
@@ -212,7 +214,7 @@ export const exchanges = {
     struct({ job: text, id: text }),
     struct({ hasEnded: flag, entries: list(text) }),
   ),
-  query: exchange('query', struct({ job: text, text }), longText),
+  query: exchange('query', struct({ job: text, text }), largeText),
   put: exchange('put', putRequest, flag),
   get: exchange('get', managedName, text),
   delete: exchange('delete', managedName, flag),

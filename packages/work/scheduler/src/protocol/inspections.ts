@@ -8,7 +8,7 @@
 import { exchange } from '@settee/bolt/internal'
 import { list, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import { ticketFields } from './frames.ts'
-import { longText } from './long-fields.ts'
+import { largeText } from '../histories/protocol/fields.ts'
 
 /** How long the scheduler may hold the request `inspect`. */
 export const inspectionWaitMs = 30_000
@@ -19,16 +19,16 @@ export interface InspectionPage {
 }
 
 export const inspectionExchanges = {
-  inspect: exchange('inspect', struct({ job: text, id: text, text: longText }), longText),
+  inspect: exchange('inspect', struct({ job: text, id: text, text: largeText }), largeText),
   /** The response is empty if the inspection has ended. */
   readInspection: exchange(
     'readInspection',
     struct({ ...ticketFields, from: uint }),
-    optional(struct<InspectionPage>({ texts: list(longText), textCount: uint })),
+    optional(struct<InspectionPage>({ texts: list(largeText), textCount: uint })),
   ),
   answerInspection: exchange(
     'answerInspection',
-    struct({ ...ticketFields, text: longText }),
+    struct({ ...ticketFields, text: largeText }),
     struct({}),
   ),
 }

@@ -73,7 +73,7 @@ export function isSaga(job: string): boolean {
   return parseJobName(job).kind === 'saga'
 }
 
-export function hasLongHistory(job: string): boolean {
+export function isWorkflowJob(job: string): boolean {
   return parseJobName(job).kind === 'workflow'
 }
 

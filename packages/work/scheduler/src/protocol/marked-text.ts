@@ -1,5 +1,5 @@
 /**
- * The marks with which a payload or signal of a long history can begin, and the only code that reads
+ * The marks with which a payload or signal of a workflow history can begin, and the only code that reads
  * them. No encoded value of a user begins with one. @format
  */
 

@@ -9,7 +9,7 @@
  * have. So any request may safely be lost or repeated.
  */
 import type { DurableApi, HistorySnapshot } from './durable.ts'
-import type { HistoryPage, LongCheckpoint } from './long-history.ts'
+import type { HistoryPage, WorkflowCheckpoint } from '../histories/protocol/history.ts'
 
 export interface WorkerApi {
   /** Resolves with one message for each job declaration that is refused. */
@@ -121,9 +121,9 @@ export interface Start {
   readonly wantsResult: boolean
   /** The trace and baggage headers as JSON, or empty. */
   readonly trace: string
-  /** The stored entries and signals of a durable firing. */
-  readonly memory?: HistorySnapshot | undefined
-  /** Replaces `memory` if the firing has a long history. */
+  /** The stored entries and signals of a saga. */
+  readonly sagaHistory?: HistorySnapshot | undefined
+  /** The first page of a workflow's history. */
   readonly history?: HistoryPage | undefined
   /**
    * The attempt has no slot, and must call no step. If it leaves one ready, the text of its outcome
@@ -156,7 +156,7 @@ export interface Outcome {
   /** Empty if the attempt has no trace. */
   readonly traceId: string
   /** The last checkpoint of a durable firing. */
-  readonly checkpoint?: LongCheckpoint | undefined
+  readonly checkpoint?: WorkflowCheckpoint | undefined
 }
 
 /** The progress and new log lines of an attempt, for the console. */

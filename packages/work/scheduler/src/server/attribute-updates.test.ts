@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { hash53 } from '@settee/kit/internal'
 import { ByteWriter } from '@settee/wire/internal'
-import { callOf, job, LongCluster } from '../../test/support/server/long.ts'
+import { callOf, job, HistoryCluster } from '../../test/support/server/histories.ts'
 import { findByAttributes } from '../core/attributes.ts'
 import { writeSnapshot } from '../core/snapshot.ts'
 import { readAttributes, withAttributes } from '../protocol/attributes.ts'
@@ -11,11 +11,11 @@ import { createMachine } from './machine.ts'
 const headersOf = (stage: string): string => withAttributes('', { stage })
 
 it('an update can be repeated, and neither a delayed one nor a lost attempt undoes a later one', async () => {
-  const long = await LongCluster.start()
-  await long.launch('a')
+  const workflows = await HistoryCluster.start()
+  await workflows.launch('a')
   const update = (previous: string, stage: string, worker = 'ann') =>
-    long.scheduler.longHistories.setAttributes(worker, {
-      token: long.tokenOf('a'),
+    workflows.scheduler.histories.setAttributes(worker, {
+      token: workflows.tokenOf('a'),
       previous: hash53(previous),
       headers: headersOf(stage),
     })
@@ -23,17 +23,17 @@ it('an update can be repeated, and neither a delayed one nor a lost attempt undo
   assert.equal(await update(headersOf('held'), 'paid'), true)
   assert.equal(await update('', 'held'), false)
   assert.equal(await update(headersOf('paid'), 'lost', 'bob'), false)
-  await long.checkRecovery()
-  assert.deepEqual(readAttributes(long.firingOf('a').trace), { stage: 'paid' })
-  await long.end('a')
-  assert.deepEqual(long.scheduler.state.attributeIndex!.pages, [])
+  await workflows.checkRecovery()
+  assert.deepEqual(readAttributes(workflows.firingOf('a').trace), { stage: 'paid' })
+  await workflows.end('a')
+  assert.deepEqual(workflows.scheduler.state.attributeIndex!.pages, [])
 })
 
 it('a snapshot keeps an evicted firing in the index', async () => {
-  const long = await LongCluster.start()
-  const { longHistories, writer, state, limits } = long.scheduler
-  await longHistories.launch({ ...callOf('a'), delayMs: 60_000, trace: headersOf('new') })
-  const { id: firing, scheduledAt: dueAt } = long.firingOf('a')
+  const workflows = await HistoryCluster.start()
+  const { histories, writer, state, limits } = workflows.scheduler
+  await histories.launch({ ...callOf('a'), delayMs: 60_000, trace: headersOf('new') })
+  const { id: firing, scheduledAt: dueAt } = workflows.firingOf('a')
   const row = { write: 1, checksum: 1, previousWrite: 0 }
   await writer.submit('evict', { firing, dueAt, entryCount: 0, signalCount: 0, ...row })
   const bytes = new ByteWriter()

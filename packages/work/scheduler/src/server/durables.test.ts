@@ -24,7 +24,7 @@ async function begin() {
     save: (worker: string, more: Partial<Checkpoint>) =>
       cluster.scheduler.durables.save(worker, attempt.start.token, { ...emptyCheckpoint, ...more }),
     listen: (worker: string, seen: number) =>
-      cluster.scheduler.longHistories.attempts.listen(worker, attempt.start.token, seen, false),
+      cluster.scheduler.histories.attempts.listen(worker, attempt.start.token, seen, false),
     signal: (signalId: string, text = signalId, isAction = false) =>
       cluster.scheduler.durables.signal(
         { job: 'saga:ship@2', id: 'one', signalId, text },

@@ -2,8 +2,8 @@
 import { callName } from '../core/call-ids.ts'
 import { isErased } from '../core/erase.ts'
 import type { Forecast } from '../core/forecast.ts'
-import { isLong } from '../core/long-history.ts'
-import { isInProgress } from '../core/long-signals.ts'
+import { isWorkflow } from '../histories/core/history.ts'
+import { isInProgress } from '../histories/core/signals.ts'
 import { hasSignal, isOver } from '../core/history.ts'
 import type { Firing } from '../core/state.ts'
 import { jobError } from '../errors.ts'
@@ -15,12 +15,12 @@ import {
   maxSignalsLength,
 } from '../protocol/durable.ts'
 import type { Checkpoint, Receipt, SignalCall, WatchResult } from '../protocol/durable.ts'
-import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
-import { type LongCheckpoint } from '../protocol/long-history.ts'
+import { isWorkflowJob, parseJobName } from '../protocol/job-name.ts'
+import { type WorkflowCheckpoint } from '../histories/protocol/history.ts'
 import { createRefusal } from '../protocol/refusals.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
-import type { HistoryCopy, LongHistories, Signal } from './long-histories.ts'
+import type { HistoryCopy, WorkflowHistories, Signal } from '../histories/server/histories.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 import { Waits } from './waits.ts'
 
@@ -31,7 +31,7 @@ interface Dependencies extends Pick<
   readonly eviction: Pick<Eviction, 'recall' | 'load' | 'loadSignals'>
   readonly forecast: Pick<Forecast, 'isEnding'>
   readonly immediateStarts: Pick<ImmediateStarts, 'submit'>
-  readonly longHistories: Pick<LongHistories, 'signal' | 'reopen'>
+  readonly histories: Pick<WorkflowHistories, 'signal' | 'reopen'>
 }
 
 export class Durables {
@@ -76,22 +76,22 @@ export class Durables {
     return this.firingOf(job, id)
   }
 
-  /** Returns a copy of the history as it is now. It is empty if `memory.isTrimmed`. */
+  /** Returns a copy of the history as it is now. It is empty if `history.isTrimmed`. */
   async readHistory(firing: Firing): Promise<HistoryCopy> {
     await this.#scheduler.eviction.load(firing)
-    const { payload, memory } = firing
-    return { payload, entries: memory!.entries.slice(), signals: memory!.signals.slice() }
+    const { payload, history } = firing
+    return { payload, entries: history!.entries.slice(), signals: history!.signals.slice() }
   }
 
   /**
-   * Creates a firing with the id, generation and long history of an ended one, which may come from
+   * Creates a firing with the id, generation and history of an ended one, which may come from
    * the archive, and adds the signal. The parent gets no second reply. Throws SETTEE_JOB_CONFLICT
    * and _FULL.
    *
    * @param replies the encoded replies that the firing has missed. They precede the signal.
    */
   reopen(ended: Firing, signal: Signal, replies: readonly string[] = []): Promise<Firing> {
-    return this.#scheduler.longHistories.reopen(ended, signal, replies)
+    return this.#scheduler.histories.reopen(ended, signal, replies)
   }
 
   async save(worker: string, token: number, checkpoint: Checkpoint): Promise<Receipt | undefined> {
@@ -106,7 +106,7 @@ export class Durables {
       return undefined
     const loading = this.#scheduler.eviction.loadSignals(run.firing, checkpoint.seen)
     if (loading !== undefined) await loading
-    return { at: now, signals: run.firing.memory!.signals.slice(checkpoint.seen) }
+    return { at: now, signals: run.firing.history!.signals.slice(checkpoint.seen) }
   }
 
   /**
@@ -114,9 +114,9 @@ export class Durables {
    *   size limit for signals.
    */
   async signal(call: SignalCall, isAction = false): Promise<boolean> {
-    const { writer, longHistories, immediateStarts } = this.#scheduler
+    const { writer, histories, immediateStarts } = this.#scheduler
     const { job, id, signalId, text } = call
-    if (hasLongHistory(job)) return longHistories.signal(call, isAction)
+    if (isWorkflowJob(job)) return histories.signal(call, isAction)
     checkId(signalId)
     checkPayload(job, text)
     const recalling = this.#scheduler.eviction.recall(job, id, 0)
@@ -156,10 +156,10 @@ export class Durables {
    */
   settle(firing: Firing, checkpoint: Checkpoint): Checkpoint {
     const staysAsIncident = marksEnd(checkpoint)
-    if ((checkpoint.wakeAt > 0 && !staysAsIncident) || firing.memory === undefined)
+    if ((checkpoint.wakeAt > 0 && !staysAsIncident) || firing.history === undefined)
       return checkpoint
     const hasUnseen =
-      firing.memory.signals.length > checkpoint.seen ||
+      firing.history.signals.length > checkpoint.seen ||
       this.#pendingSignals.values().some((one) => one.firing === firing)
     if (staysAsIncident && !hasUnseen) this.#endingFirings.add(firing)
     return hasUnseen ? { ...checkpoint, wakeAt: 1, problemJson: '' } : checkpoint
@@ -170,12 +170,12 @@ export class Durables {
     if (recalling !== undefined) await recalling
     const { steadyMs } = this.#scheduler
     const firing = this.firingOf(job, id)
-    if (isLong(firing)) throw jobError('SETTEE_JOB_REFUSED', `job "${job}" is a workflow`)
+    if (isWorkflow(firing)) throw jobError('SETTEE_JOB_REFUSED', `job "${job}" is a workflow`)
     if (this.#scheduler.forecast.isEnding(firing)) this.#scheduler.writer.expedite()
     if (this.#isInProgress(firing)) await this.#watches.wait(firing, steadyMs)
     const hasEnded = !this.#isInProgress(firing)
     this.refuseErased(firing)
-    return { hasEnded, entries: hasEnded ? firing.memory!.entries : [] }
+    return { hasEnded, entries: hasEnded ? firing.history!.entries : [] }
   }
 
   /** Throws SETTEE_JOB_NOT_FOUND for an erased firing, whose result would otherwise look empty. */
@@ -213,7 +213,7 @@ export class Durables {
 }
 
 /** Whether a checkpoint fits into a journal record. */
-export function fitsInRecord(checkpoint: LongCheckpoint): boolean {
+export function fitsInRecord(checkpoint: WorkflowCheckpoint): boolean {
   // The long form can have texts that the command `save` cannot encode.
   return !('effects' in checkpoint) && lengthOfEntries(checkpoint.entries) <= maxEntriesLength
 }

@@ -5,17 +5,17 @@ import { isErased } from '../core/erase.ts'
 import type { JobRights } from '../core/roster.ts'
 import { hasSameEntries, maxClockErrorMs, mayBeFirst } from '../protocol/eager.ts'
 import type { EagerApi, EagerRequest, EagerResponse, Grant } from '../protocol/eager.ts'
-import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
-import { maxSummaryLength } from '../protocol/long-history.ts'
+import { isWorkflowJob, parseJobName } from '../protocol/job-name.ts'
+import { maxSummaryLength } from '../histories/protocol/history.ts'
 import type { Report, ReportReceipt, WorkerApi } from '../protocol/worker-api.ts'
 import { requireEnqueue } from './job-access.ts'
-import type { LongHistories } from './long-histories.ts'
+import type { WorkflowHistories } from '../histories/server/histories.ts'
 import type { Receipts } from './receipts.ts'
 import type { Claim, SchedulerCore } from './scheduler-core.ts'
 
 interface Dependencies extends Pick<SchedulerCore, 'state' | 'roster' | 'writer' | 'now'> {
   readonly receipts: Pick<Receipts, 'enqueue'>
-  readonly longHistories: Pick<LongHistories, 'signalLimits'>
+  readonly histories: Pick<WorkflowHistories, 'signalLimits'>
   workerApiOf(worker: string, silenceMs?: number, rights?: JobRights): WorkerApi
 }
 
@@ -47,7 +47,7 @@ export class EagerStarts {
   }
 
   #buildClaim(worker: string, request: EagerRequest, now: number): Claim | undefined {
-    const { roster, longHistories } = this.#scheduler
+    const { roster, histories } = this.#scheduler
     const { call, at, checkpoint } = request
     const { from, entries, seen, wakeAt, problemJson, summary, result } = checkpoint
     const member = roster.members.get(worker)
@@ -59,11 +59,11 @@ export class EagerStarts {
     return {
       member,
       buildCheckpoint({ run, token }): Command {
-        if (!hasLongHistory(call.job)) {
+        if (!isWorkflowJob(call.job)) {
           const content = { run, token, checkpoint: { from, entries, seen, wakeAt, problemJson } }
           return { kind: 'save', content }
         }
-        const limits = longHistories.signalLimits
+        const limits = histories.signalLimits
         // prettier-ignore
         const content = { run, token, from, entries, seen, wakeAt, problemJson, summary, result, effects: [], limits }
         return { kind: 'append', content }
@@ -81,13 +81,13 @@ export class EagerStarts {
     const firing = state.durables.get(callName(call.job, call.id))
     const run = firing?.runs[0]
     if (run?.phase !== 'leased' || run.consumer !== worker) return undefined
-    const { id: firingId, job, memory } = firing!
+    const { id: firingId, job, history } = firing!
     // The firing has had no other attempt, so this worker has written its entries.
-    const isFirst = run.attempts.length === 1 && memory!.wakeAt === 0 && run.stop === ''
+    const isFirst = run.attempts.length === 1 && history!.wakeAt === 0 && run.stop === ''
     if (!isFirst || job.name !== call.job || checkpoint.entries.length === 0) return undefined
-    if (!hasSameEntries(memory!.entries, checkpoint.entries)) return undefined
+    if (!hasSameEntries(history!.entries, checkpoint.entries)) return undefined
     const { token, startedAt } = run.attempts[0]!
-    const isUpToDate = isNew && memory!.signals.length === 0
+    const isUpToDate = isNew && history!.signals.length === 0
     return { token, jobId: job.id, firingId, startedAt, isUpToDate }
   }
 
@@ -102,7 +102,7 @@ export class EagerStarts {
     for (const [i, { token, checkpoint }] of report.outcomes.entries()) {
       const firing = firings[i]
       if (firing?.phase !== 'succeeded' || checkpoint === undefined || isErased(firing)) continue
-      const { entries, isContinued } = firing.memory ?? {}
+      const { entries, isContinued } = firing.history ?? {}
       const isLast = firing.runs[0]?.attempts.at(-1)?.token === token && isContinued !== true
       if (isLast && entries?.length === checkpoint.from + checkpoint.entries.length)
         ended.push(token)

@@ -15,9 +15,9 @@ async function setUp(jobs: Record<string, JobOptions>) {
   const handler: Handler<unknown> = async (run) => {
     const attempt = HandledRun.attemptOf(run)
     const wakeAt = await new Promise<number | undefined>((resolve) => ends.push(resolve))
-    const { memory } = attempt.start
-    if (memory === undefined) return
-    const [from, seen] = [memory.entries.length, memory.signals.length]
+    const { sagaHistory } = attempt.start
+    if (sagaHistory === undefined) return
+    const [from, seen] = [sagaHistory.entries.length, sagaHistory.signals.length]
     attempt.checkpoint = { from, entries: ['done'], seen, wakeAt: wakeAt ?? 0, problemJson: '' }
   }
   const declared = Object.entries(jobs).map(([name, options]) => [name, [options, handler]])

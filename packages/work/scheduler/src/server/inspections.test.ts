@@ -11,7 +11,7 @@ async function startCluster() {
   const tickets: Ticket[] = []
   worker.inspectors.set(job, (ticket) => tickets.push(ticket))
   const { scheduler } = cluster
-  const { inspections } = scheduler.longHistories
+  const { inspections } = scheduler.histories
   const request = { job, id: 'a', texts: ['one', 'two'], untilMs: scheduler.steadyMs + 10_000 }
   const ask = () => inspections.ask(inspections.listWorkers(job)[0]!, request)
   return { cluster, inspections, tickets, ask }

@@ -4,7 +4,7 @@ import type { Member } from '../core/roster.ts'
 import type { InspectionPage } from '../protocol/inspections.ts'
 import { createRefusal } from '../protocol/refusals.ts'
 import type { Ticket } from '../protocol/worker-api.ts'
-import { takePage } from './history-pages.ts'
+import { takePage } from '../histories/server/pages.ts'
 import { anyHandler } from '../protocol/worker-api.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 

@@ -9,12 +9,12 @@ import type { SetteeError } from '@settee/kit/internal'
 import type { Command, Content, Decide, Kind, JournalRecord } from '../core/commands.ts'
 import { evictionCommandFields } from '../core/eviction/commands.ts'
 import type { Forecast, PendingRecord } from '../core/forecast.ts'
-import { longCommandFields } from '../core/long-commands.ts'
+import { historyCommandFields } from '../histories/core/commands.ts'
 import { partitionCommandFields } from '../core/partitions/commands.ts'
 import type { ShardRun } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { lengthOfEntries } from '../protocol/durable.ts'
-import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
+import { maxEncodedBytes, measureBytes } from '../histories/protocol/fields.ts'
 
 interface Waiter {
   readonly resolve: (result: number) => void
@@ -28,8 +28,8 @@ interface Batch extends PendingRecord {
   /** Waiters for the batch as a whole. */
   readonly batchWaiters: Waiter[]
   weight: number
-  /** The part of `weight` that belongs to long histories, in bytes. */
-  longBytes: number
+  /** The part of `weight` that belongs to workflow histories, in bytes. */
+  historyBytes: number
   /** Whether the batch starts a flush. Otherwise it lingers. */
   isUrgent: boolean
 }
@@ -61,7 +61,7 @@ export class JournalWriter {
   /** Batches that the journal has accepted but not applied yet. */
   readonly #proposedBatches = new Set<Batch>()
   #pendingSize = 0
-  #proposedLongBytes = 0
+  #proposedHistoryBytes = 0
   #lingeringCount = 0
 
   constructor(options: JournalWriterOptions) {
@@ -148,7 +148,8 @@ export class JournalWriter {
     while (this.#batches.length > 0) {
       const batch = this.#batches[0]!
       const isQueueFull =
-        this.#proposedLongBytes > 0 && this.#proposedLongBytes + batch.longBytes > maxEncodedBytes
+        this.#proposedHistoryBytes > 0 &&
+        this.#proposedHistoryBytes + batch.historyBytes > maxEncodedBytes
       if (isQueueFull && !isLast && this.refusal === undefined) return
       this.refusal = undefined
       const { at, steadyMs } = stamp()
@@ -163,17 +164,17 @@ export class JournalWriter {
       if (this.refusal !== undefined) return this.#rejectRequests(this.refusal)
       this.#proposedBatches.add(batch)
       if (!isUrgent) this.#lingeringCount += commands.length
-      this.#proposedLongBytes += batch.longBytes
+      this.#proposedHistoryBytes += batch.historyBytes
       this.#batches.shift()
     }
   }
 
   #add(command: Command, commandWaiter: Waiter | undefined): void {
     const { forecast } = this.#options
-    const longBytes = measureLong(command)
+    const historyBytes = measureHistoryBytes(command)
     // A large value leaves no room for other commands in its record.
-    const batch = longBytes > maxBatchSize ? this.#addBatch() : this.#lastBatch()
-    this.#push(batch, command, commandWaiter, longBytes)
+    const batch = historyBytes > maxBatchSize ? this.#addBatch() : this.#lastBatch()
+    this.#push(batch, command, commandWaiter, historyBytes)
     const mayLinger = forecast?.add(batch, command) === true
     batch.isUrgent ||= !mayLinger || commandWaiter !== undefined
   }
@@ -182,10 +183,10 @@ export class JournalWriter {
     batch: Batch,
     command: Command,
     commandWaiter: Waiter | undefined,
-    longBytes = measureLong(command),
+    historyBytes = measureHistoryBytes(command),
   ): void {
-    const weight = longBytes || estimateSize(command)
-    batch.longBytes += longBytes
+    const weight = historyBytes || estimateSize(command)
+    batch.historyBytes += historyBytes
     batch.commands.push(command)
     batch.commandWaiters.push(commandWaiter)
     batch.weight += weight
@@ -201,7 +202,7 @@ export class JournalWriter {
   #addBatch(): Batch {
     // prettier-ignore
     const batch: Batch = {
-      commands: [], commandWaiters: [], batchWaiters: [], weight: 0, longBytes: 0, isUrgent: false,
+      commands: [], commandWaiters: [], batchWaiters: [], weight: 0, historyBytes: 0, isUrgent: false,
       isPending: true, isUncertain: false, names: [],
     }
     this.#batches.push(batch)
@@ -212,7 +213,7 @@ export class JournalWriter {
   #resolveBatch(batch: Batch, results: readonly number[]): void {
     this.#removeFromPending(batch)
     if (this.#proposedBatches.delete(batch)) {
-      this.#proposedLongBytes -= batch.longBytes
+      this.#proposedHistoryBytes -= batch.historyBytes
       if (!batch.isUrgent) this.#lingeringCount -= batch.commands.length
     }
     for (let i = 0; i < results.length; i++) batch.commandWaiters[i]?.resolve(results[i]!)
@@ -247,13 +248,13 @@ export class JournalWriter {
 /** Marks a command as a request, which is dropped if the journal refuses its record. */
 const ignoredResult: Waiter = { resolve() {}, reject() {} }
 
-const longKinds = new Set(
-  [longCommandFields, evictionCommandFields, partitionCommandFields].flatMap(Object.keys),
+const historyKinds = new Set(
+  [historyCommandFields, evictionCommandFields, partitionCommandFields].flatMap(Object.keys),
 )
 
 /** Returns 0 for a command that has no text of unlimited length. */
-function measureLong({ kind, content }: Command): number {
-  return longKinds.has(kind) ? measureBytes(content) : 0
+function measureHistoryBytes({ kind, content }: Command): number {
+  return historyKinds.has(kind) ? measureBytes(content) : 0
 }
 
 function reject({ commandWaiters, batchWaiters }: Batch, error: Error): void {

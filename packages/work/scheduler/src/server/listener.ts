@@ -15,11 +15,11 @@ import type { WorkerApi } from '../protocol/worker-api.ts'
 import { eagerExchanges } from '../protocol/eager.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
 import { inspectionExchanges } from '../protocol/inspections.ts'
-import { longExchanges } from '../protocol/long-frames.ts'
+import { historyExchanges } from '../histories/protocol/frames.ts'
 import type { Durables } from './durables.ts'
 import type { EagerStarts } from './eager-starts.ts'
 import { requireEnqueue, rightsOf } from './job-access.ts'
-import type { LongHistories } from './long-histories.ts'
+import type { WorkflowHistories } from '../histories/server/histories.ts'
 import type { ManagedJobs } from './managed-jobs.ts'
 import type { PartitionHooks } from './partitioning.ts'
 import type { StepPermits } from './permits/step-permits.ts'
@@ -30,8 +30,8 @@ export interface ListenerHandlers {
   /** Called for each worker request, and never for a client that only enqueues. */
   workerApiOf(worker: string, silenceMs?: number, rights?: JobRights): WorkerApi
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch' | 'query'>
-  readonly longHistories: Pick<
-    LongHistories,
+  readonly histories: Pick<
+    WorkflowHistories,
     | 'launch'
     | 'outcome'
     | 'attempts'
@@ -54,7 +54,12 @@ export interface ListenerHandlers {
   readonly partitioning?: PartitionHooks
 }
 
-const ownExchanges = { ...exchanges, ...longExchanges, ...eagerExchanges, ...inspectionExchanges }
+const ownExchanges = {
+  ...exchanges,
+  ...historyExchanges,
+  ...eagerExchanges,
+  ...inspectionExchanges,
+}
 export const clientExchanges: Exchanges = { ...ownExchanges, ...partitionExchanges }
 
 /** @throws SETTEE_JOB_BAD_OPTION if the port would be reachable without authentication. */
@@ -112,7 +117,7 @@ export function createAnswerer(
   worker: string,
   rights: JobRights,
 ): Answerer<typeof ownExchanges> {
-  const { durables, longHistories: long, receipts, managedJobs, eagerStarts } = scheduler
+  const { durables, histories, receipts, managedJobs, eagerStarts } = scheduler
   /** Returns the request if the client has the right `enqueue` on its job. */
   const allow = <Request extends { readonly job: string }>(request: Request): Request => {
     requireEnqueue(rights, request.job)
@@ -135,28 +140,28 @@ export function createAnswerer(
     get: async (name) => managedJobs.get(allow(name)),
     delete: (name) => managedJobs.delete(allow(name)),
     list: async ({ app, after }) => managedJobs.list(app, after, rights),
-    launch: ({ call, signal }) => long.launch(allow(call), signal),
-    launchRun: ({ call, signal }) => long.runs.launchRun(allow(call), signal),
+    launch: ({ call, signal }) => histories.launch(allow(call), signal),
+    launchRun: ({ call, signal }) => histories.runs.launchRun(allow(call), signal),
     prepareRun: (request) =>
-      long.runs.prepareRun(allow(request).job, request.id, request.mayRestart),
-    runOutcome: (request) => long.runs.runOutcome(allow(request).job, request.id, request.run),
+      histories.runs.prepareRun(allow(request).job, request.id, request.mayRestart),
+    runOutcome: (request) => histories.runs.runOutcome(allow(request).job, request.id, request.run),
     probe: async (call) => receipts.probe(allow(call)),
     post: (signal) => durables.signal(allow(signal)),
-    append: ({ token, checkpoint }) => long.attempts.append(worker, token, checkpoint, rights),
+    append: ({ token, checkpoint }) => histories.attempts.append(worker, token, checkpoint, rights),
     read: ({ token, entryIndex, signalIndex }) =>
-      long.attempts.read(worker, token, entryIndex, signalIndex),
-    listen: ({ token, seen }) => long.attempts.listen(worker, token, seen, false),
-    summary: async ({ token }) => long.attempts.readSummary(worker, token),
-    setAttributes: (update) => long.setAttributes(worker, update),
-    outcome: (request) => long.outcome(allow(request).job, request.id),
-    request: (call) => long.requests.request(allow(call)),
+      histories.attempts.read(worker, token, entryIndex, signalIndex),
+    listen: ({ token, seen }) => histories.attempts.listen(worker, token, seen, false),
+    summary: async ({ token }) => histories.attempts.readSummary(worker, token),
+    setAttributes: (update) => histories.setAttributes(worker, update),
+    outcome: (request) => histories.outcome(allow(request).job, request.id),
+    request: (call) => histories.requests.request(allow(call)),
     stage: (request) =>
-      long.staging.stage(allow(request).job, request.id, request.text, request.isTemporary),
+      histories.staging.stage(allow(request).job, request.id, request.text, request.isTemporary),
     claim: (request) => scheduler.permits.steps.claim(worker, request, rights),
     awaitOffer: ({ token }) => scheduler.permits.steps.awaitOffer(worker, token),
-    unstage: (request) => long.staging.unstage(allow(request).job, request.id),
-    inspect: (request) => long.inspections.serve(allow(request).job, request.id, request.text),
-    readInspection: async ({ key, from }) => long.inspections.read(worker, key, from),
-    answerInspection: async ({ key, text }) => long.inspections.answer(worker, key, text),
+    unstage: (request) => histories.staging.unstage(allow(request).job, request.id),
+    inspect: (request) => histories.inspections.serve(allow(request).job, request.id, request.text),
+    readInspection: async ({ key, from }) => histories.inspections.read(worker, key, from),
+    answerInspection: async ({ key, text }) => histories.inspections.answer(worker, key, text),
   }
 }

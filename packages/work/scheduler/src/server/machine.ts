@@ -20,10 +20,10 @@ const maxBytesWithoutThread = 48 * 2 ** 20
  * A snapshot of such a state mostly copies bytes, which blocks the event loop only briefly. A thread
  * would need memory for two more copies of the state.
  */
-function consistsOfStubs({ stubs, firings, jobs, ended, sizeBytes, long }: State): boolean {
+function consistsOfStubs({ stubs, firings, jobs, ended, sizeBytes, histories }: State): boolean {
   if (stubs.size < minStubsWithoutThread) return false
   const maxBytes = maxBytesWithoutThread + stubs.size * stubBytes
-  if (sizeBytes + (long?.sizeBytes ?? 0) > maxBytes) return false
+  if (sizeBytes + (histories?.sizeBytes ?? 0) > maxBytes) return false
   const endedCount = ended.values().reduce((sum, { length }) => sum + length, 0)
   return firings.size + jobs.size + endedCount <= maxItemsWithoutThread
 }

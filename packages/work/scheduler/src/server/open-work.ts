@@ -94,8 +94,8 @@ export class OpenWork {
 export function toOpenItem(firing: Firing): OpenItem {
   const { id, key, scheduledAt, phase, trace } = firing
   const texts = {
-    summary: firing.memory?.summary ?? '',
-    problemJson: firing.memory?.problemJson ?? '',
+    summary: firing.history?.summary ?? '',
+    problemJson: firing.history?.problemJson ?? '',
   }
   return { id, key, scheduledAt, wakeAt: dueAtOf(firing), phase, trace, ...texts, firing }
 }

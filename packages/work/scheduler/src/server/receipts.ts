@@ -8,15 +8,15 @@ import { isErased } from '../core/erase.ts'
 import { payloadLengthOf } from '../core/eviction/stored-rows.ts'
 import { findFiring, toEndedPayload } from '../core/ended-lists.ts'
 import type { Firing, State } from '../core/state.ts'
-import { hasLongHistory } from '../protocol/job-name.ts'
+import { isWorkflowJob } from '../protocol/job-name.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { Eviction } from './eviction/eviction.ts'
-import type { LongHistories } from './long-histories.ts'
+import type { WorkflowHistories } from '../histories/server/histories.ts'
 import type { Claim, SchedulerCore } from './scheduler-core.ts'
 
 interface Dependencies extends Pick<SchedulerCore, 'state' | 'enqueue'> {
   readonly eviction: Pick<Eviction, 'recall'>
-  readonly longHistories: Pick<LongHistories, 'launch' | 'check'>
+  readonly histories: Pick<WorkflowHistories, 'launch' | 'check'>
 }
 
 export class Receipts {
@@ -33,8 +33,8 @@ export class Receipts {
 
   /** Resolves when the firing is durable, or is known to be a duplicate. */
   async enqueue(call: Call, claim?: Claim): Promise<EnqueueVerdict> {
-    const { state, longHistories } = this.#scheduler
-    if (hasLongHistory(call.job)) return longHistories.launch(call, undefined, 'call', claim)
+    const { state, histories } = this.#scheduler
+    if (isWorkflowJob(call.job)) return histories.launch(call, undefined, 'call', claim)
     const { lastFiringId } = state
     const id = await this.#scheduler.enqueue(call, 'call', claim)
     if (id <= lastFiringId || id <= this.#lastStoredId) {
@@ -53,8 +53,8 @@ export class Receipts {
 
   /** Like {@link probe}, if the original is not evicted. */
   check(call: Call): EnqueueVerdict {
-    const { state, longHistories } = this.#scheduler
-    if (hasLongHistory(call.job)) return longHistories.check(call)
+    const { state, histories } = this.#scheduler
+    if (isWorkflowJob(call.job)) return histories.check(call)
     const id = idOfCall(state, call.job, call.id)
     return id === undefined ? 'stored' : compareWithOriginal(state, call, id)
   }

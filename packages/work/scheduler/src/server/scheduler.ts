@@ -30,7 +30,7 @@ import { type Firing, type Job, type State, type StateListener } from '../core/s
 import { jobError, movedError } from '../errors.ts'
 import { measureScheduler, type Measures } from '../metrics.ts'
 import { checkCall } from '../protocol/call.ts'
-import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
+import { isWorkflowJob, parseJobName } from '../protocol/job-name.ts'
 import type { Call, WorkerApi } from '../protocol/worker-api.ts'
 import { startAlignedTimer } from './aligned-timer.ts'
 import { Catalog } from './catalog.ts'
@@ -42,7 +42,7 @@ import { Eviction } from './eviction/eviction.ts'
 import type { EvictionTuning } from './eviction/ports.ts'
 import { ImmediateStarts } from './immediate-starts.ts'
 import { findScheduleDenial } from './job-access.ts'
-import { LongHistories } from './long-histories.ts'
+import { WorkflowHistories } from '../histories/server/histories.ts'
 import { createMachine } from './machine.ts'
 import { ManagedJobs } from './managed-jobs.ts'
 import { MissedTimes } from './missed-times.ts'
@@ -106,7 +106,7 @@ export class Scheduler {
   readonly attemptLogs = new AttemptLogs()
   readonly catalog = new Catalog(this)
   readonly durables: Durables = new Durables(this)
-  readonly longHistories: LongHistories = new LongHistories(this)
+  readonly histories: WorkflowHistories = new WorkflowHistories(this)
   readonly receipts = new Receipts(this)
   readonly openWork: OpenWork = new OpenWork(this)
   readonly eviction: Eviction
@@ -240,7 +240,7 @@ export class Scheduler {
     this.writer.refusal = jobError('SETTEE_JOB_CLOSED', 'the scheduler is stopping')
     this.#workers.close()
     this.durables.sweep(Infinity)
-    this.longHistories.sweep(Infinity)
+    this.histories.sweep(Infinity)
     await durable?.catch(() => {})
   }
 
@@ -279,8 +279,8 @@ export class Scheduler {
   async enqueue(call: Call, cause: 'call' | 'person' = 'call', claim?: Claim): Promise<number> {
     const { state, limits } = this
     const { job: name, id: key, payload, delayMs, priority } = call
-    if (hasLongHistory(name)) {
-      await this.longHistories.launch(call, undefined, cause)
+    if (isWorkflowJob(name)) {
+      await this.histories.launch(call, undefined, cause)
       return idOfCall(state, name, key)!
     }
     checkCall(call)
@@ -417,7 +417,7 @@ export class Scheduler {
     this.#planner.sweep()
     if (!this.isWarming) this.dispatcher.stuckFirings.sweep()
     this.durables.sweep(this.steadyMs)
-    this.longHistories.sweep(this.steadyMs)
+    this.histories.sweep(this.steadyMs)
     this.eviction.sweep()
     this.permits.sweep()
     this.managedJobs.removeEnded()
@@ -440,8 +440,8 @@ export class Scheduler {
       this.eviction.note(firing)
       this.missedTimes.add(firing)
       this.managedJobs.review(firing.job)
-      if (firing.memory !== undefined) this.durables.notify(firing)
-      this.longHistories.notify(firing)
+      if (firing.history !== undefined) this.durables.notify(firing)
+      this.histories.notify(firing)
       this.#measures.countFiring(firing)
       logFiring(this.log, firing)
     },
@@ -449,11 +449,11 @@ export class Scheduler {
       if (run.phase !== 'leased') this.dispatcher.forget(run)
       else if (this.immediateStarts.confirm(run)) this.#workers.markGranted(run)
       else this.#workers.notify(run.consumer)
-      if (run.firing.memory !== undefined) this.longHistories.attempts.notify(run.firing)
+      if (run.firing.history !== undefined) this.histories.attempts.notify(run.firing)
       this.#measures.countRun(run)
     },
-    onSignal: (firing) => this.longHistories.attempts.notify(firing),
-    onEntries: (firing, entries) => this.longHistories.requests.onEntries(firing, entries),
+    onSignal: (firing) => this.histories.attempts.notify(firing),
+    onEntries: (firing, entries) => this.histories.requests.onEntries(firing, entries),
     onStub: (job, id) => this.eviction.noteStub(job, id),
   }
 

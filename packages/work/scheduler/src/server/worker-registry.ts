@@ -4,7 +4,7 @@ import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { callName } from '../core/call-ids.ts'
 import { appendLog, maxRunsWithLog, stripLog } from '../core/failure-log.ts'
 import { stopLimitMs } from '../core/firings.ts'
-import { isLong } from '../core/long-history.ts'
+import { isWorkflow } from '../histories/core/history.ts'
 import { lengthOf } from '../core/history.ts'
 import type { JobRights, Member } from '../core/roster.ts'
 import type { Ending, Firing, ShardRun } from '../core/state.ts'
@@ -33,10 +33,10 @@ import type {
 import type { Catalog } from './catalog.ts'
 import { fitsInRecord, type Durables } from './durables.ts'
 import type { Eviction } from './eviction/eviction.ts'
-import { buildFirstPage, maxShortHistoryLength } from './history-pages.ts'
+import { buildFirstPage, maxShortHistoryLength } from '../histories/server/pages.ts'
 import type { Inspections } from './inspections.ts'
-import type { LongAttempts } from './long-attempts.ts'
-import { findContinue } from './long-effects.ts'
+import type { WorkflowAttempts } from '../histories/server/attempts.ts'
+import { findContinue } from '../histories/server/effects.ts'
 import { copyPrefix } from './attempt-logs.ts'
 import { keyPartsOf } from './run-keys.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
@@ -45,8 +45,8 @@ interface Dependencies extends Omit<SchedulerCore, 'limits' | 'now' | 'isWarming
   readonly catalog: Pick<Catalog, 'reconcile' | 'refusals'>
   readonly durables: Pick<Durables, 'settle' | 'isWatched'>
   readonly eviction: Pick<Eviction, 'isLoaded'>
-  readonly longHistories: {
-    readonly attempts: Pick<LongAttempts, 'loadCarried' | 'conclude'>
+  readonly histories: {
+    readonly attempts: Pick<WorkflowAttempts, 'loadCarried' | 'conclude'>
     readonly inspections: Pick<Inspections, 'onTicket' | 'sweep'>
     readonly requests: { hasCallers(firing: Firing): boolean }
     isWatched(firing: Firing): boolean
@@ -96,7 +96,7 @@ export class WorkerRegistry {
   /** Call this after the journal has been replayed. */
   start(): void {
     this.#lastTokenBeforeRestart = this.#scheduler.state.leases.lastToken
-    this.#scheduler.longHistories.inspections.onTicket = (id) => {
+    this.#scheduler.histories.inspections.onTicket = (id) => {
       this.notify(id)
       this.#scheduler.wake()
     }
@@ -183,8 +183,8 @@ export class WorkerRegistry {
     for (const outcome of outcomes) {
       const { token, kind } = outcome
       const run = runs?.get(token)
-      if (run?.token === token && isLong(run.firing)) {
-        const { attempts } = this.#scheduler.longHistories
+      if (run?.token === token && isWorkflow(run.firing)) {
+        const { attempts } = this.#scheduler.histories
         const { checkpoint } = outcome
         const isContinuing = checkpoint !== undefined && findContinue(checkpoint) !== undefined
         const carried = isContinuing
@@ -219,7 +219,7 @@ export class WorkerRegistry {
     if (member === undefined) return
     this.#resolvePoll(member, noAssignments)
     member.isConnected = false
-    this.#scheduler.longHistories.inspections.sweep(this.#scheduler.steadyMs)
+    this.#scheduler.histories.inspections.sweep(this.#scheduler.steadyMs)
     member.leftMs = Math.min(member.leftMs, graceMs)
     if (member.isDraining && member.runs.size === 0) roster.members.delete(id)
     roster.version++
@@ -306,13 +306,13 @@ export class WorkerRegistry {
 
   /** False if the report is large, or a client waits for a result that it brings. */
   #mayLinger(runs: Member['runs'] | undefined, outcomes: readonly Outcome[]): boolean {
-    const { durables, longHistories } = this.#scheduler
+    const { durables, histories } = this.#scheduler
     if (outcomes.length > maxLingeringOutcomes) return false
     return !outcomes.some(({ token, checkpoint }) => {
       const firing = runs?.get(token)?.firing
-      if (firing !== undefined && longHistories.requests.hasCallers(firing)) return true
+      if (firing !== undefined && histories.requests.hasCallers(firing)) return true
       if (firing === undefined || checkpoint?.wakeAt !== 0) return false
-      return isLong(firing) ? longHistories.isWatched(firing) : durables.isWatched(firing)
+      return isWorkflow(firing) ? histories.isWatched(firing) : durables.isWatched(firing)
     })
   }
 
@@ -458,11 +458,11 @@ function markDecision(start: Start, member: Member, lastTokenBeforeRestart: numb
 }
 
 function addHistory(start: Start, firing: Firing, at: number): Start {
-  if (isLong(firing))
+  if (isWorkflow(firing))
     return { ...start, payload: firing.payload, history: buildFirstPage(firing, at) }
-  if (firing.memory === undefined) return start
-  const { entries, signals } = firing.memory
-  return { ...start, memory: { at, entries: entries.slice(), signals: signals.slice() } }
+  if (firing.history === undefined) return start
+  const { entries, signals } = firing.history
+  return { ...start, sagaHistory: { at, entries: entries.slice(), signals: signals.slice() } }
 }
 
 /** Builds the start message for a leased run. */

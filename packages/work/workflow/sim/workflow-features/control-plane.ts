@@ -37,7 +37,7 @@ export class ControlPlane implements JournalChecker {
     state.listeners.add({
       onDurableEnqueued: ({ key }) => trace.add(key, `is created in partition ${index}`),
       onDurableEnded(firing) {
-        trace.add(firing.key, `ends with ${firing.memory!.result}`)
+        trace.add(firing.key, `ends with ${firing.history!.result}`)
         ended.push(firing)
       },
     })

@@ -4,7 +4,7 @@ import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['workflow', 'durable', 'scheduler'], {
   'requests-overlap': ['runner/request-handlers', 'if (!handler.isConcurrent) this.#exclusive = call', '', { knownSeeds: [1] }],
-  'requests-forget-earlier-generations': ['scheduler/src/server/long-requests', '(await this.#searchArchive(call)) ?? this.#confirmGone()', 'this.#confirmGone()', { knownSeeds: [22] }],
+  'requests-forget-earlier-generations': ['scheduler/src/histories/server/requests', '(await this.#searchArchive(call)) ?? this.#confirmGone()', 'this.#confirmGone()', { knownSeeds: [22] }],
   'requests-query-misses-entries': ['queries/broker', '{ ...identity, ...history }', '{ ...identity, ...history, entries: history.entries.slice(0, 5) }', { knownSeeds: [1] }],
   'scopes-compensate-in-order': ['core/scopes', 'one.entryIndex - other.entryIndex', 'other.entryIndex - one.entryIndex', { knownSeeds: [2] }],
   'scopes-await-no-loser': ['core/scopes', '? this.#isIdle(branch)', '? true', { knownSeeds: [2] }],
@@ -17,7 +17,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['workflow', 'durable',
   'progress-silence-never-restarts': ['runner/step-calls', 'step.silentAtMs = clock', 'step.silentAtMs ??= clock', { knownSeeds: [4] }],
   'progress-timers-wait-for-slots': ['scheduler/src/core/dispatcher', 'this.decisionRuns.step(now, steadyMs)', '', { knownSeeds: [4] }],
   'runs-share-keys': ['runner/step-keys', 'tagPrefixOf(identity)', 'tagPrefixOf({ generation: identity.generation })', { knownSeeds: [5] }],
-  'runs-repeat-restarts': ['scheduler/src/core/restarts', 'if (requestHash === undefined) return false', 'if (signal === undefined) return false', { knownSeeds: [5] }],
+  'runs-repeat-restarts': ['scheduler/src/histories/core/restarts', 'if (requestHash === undefined) return false', 'if (signal === undefined) return false', { knownSeeds: [5] }],
   'attributes-change-not-indexed': ['scheduler/src/core/firings', "readAttributes(headers))\n  indexAttributes(state, firing, 'add')", 'readAttributes(headers))', { knownSeeds: [6] }],
   'attributes-miss-evicted': ['scheduler/src/core/attributes', 'firings.get(id) ?? stubs.get(job, id)', 'firings.get(id)', { knownSeeds: [6] }],
   'mixed-late-request-dropped': ['runner/next-run', 'if (unread.length === 0 ||', 'if (true ||', { knownSeeds: [7] }],

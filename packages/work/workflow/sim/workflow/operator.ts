@@ -113,7 +113,7 @@ export class Operator {
     if (isOver(firing)) return this.#command('cancel', firing)
     // The last checkpoint, with its report, is one command ahead of the end of the firing.
     if (decodeSummary(instance.last.summary).status !== 'running') return
-    const { key, kind, message } = decodeProblem(firing.memory!.problemJson)
+    const { key, kind, message } = decodeProblem(firing.history!.problemJson)
     world.trace.add(instance.label, `it has an incident of the kind ${kind}: ${message}`)
     world.count(`incidents of the kind ${kind}`)
     if (kind === 'unreadError' || kind === 'leftEffect')

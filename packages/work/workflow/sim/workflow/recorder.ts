@@ -63,20 +63,20 @@ export class Recorder {
     }
   }
 
-  #findOrAddRun({ key, job, payload, memory }: Firing): Run {
+  #findOrAddRun({ key, job, payload, history }: Firing): Run {
     const world = this.#world
     const label = labelOf(job.name, key)
     const expected = this.instances.has(label) ? undefined : this.#expected.get(label)
     const instance = this.instances.get(label) ?? expected?.instance ?? new Instance(job.name, key)
     this.instances.set(instance.label, instance)
-    const reopened = instance.runs[memory!.generation!]
+    const reopened = instance.runs[history!.generation!]
     if (reopened !== undefined) return Object.assign(reopened, { status: 'running', reported: [] })
     const [input] = decodeValue(payload) as [Input]
     const isNext = input.generation === instance.runs.length
     world.check(isNext, 'each generation starts once', instance.label)
     const run = expected ?? new Run(instance, job.name, payload, input)
     // The signals that a generation inherits were accepted earlier.
-    if (input.generation > 0) run.signals.push(...memory!.signals)
+    if (input.generation > 0) run.signals.push(...history!.signals)
     instance.runs.push(run)
     this.onRun?.(run)
     world.count(
@@ -86,7 +86,7 @@ export class Recorder {
   }
 
   #copy(firing: Firing, run: Run): void {
-    const { entries, signals, summary } = firing.memory!
+    const { entries, signals, summary } = firing.history!
     run.summary = summary!
     if (entries.length > run.entries.length) {
       const { token } = firing.runs[0]!.attempts.at(-1)!
@@ -135,7 +135,7 @@ export class Recorder {
   }
 
   #end(firing: Firing, run: Run): void {
-    const { isContinued, result, problemJson } = firing.memory!
+    const { isContinued, result, problemJson } = firing.history!
     this.#open.delete(firing.id)
     run.endMs = this.#atMs
     run.endAt = this.#state.at

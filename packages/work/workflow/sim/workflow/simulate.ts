@@ -69,11 +69,11 @@ async function runUnderFaults(world: World, cluster: TestCluster): Promise<void>
 async function checkLeaks(world: World, { machine }: TestCluster): Promise<void> {
   machine.crash()
   while (machine.incarnation === undefined) await world.pause(1000)
-  const { long, blocked, stubs } = machine.auditor.state
+  const { histories, blocked, stubs } = machine.auditor.state
   // What an interrupted request has staged expires much later.
-  const stagedBytes = long?.staged.values().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  const stagedBytes = histories?.staged.values().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   world.check(
-    long?.sizeBytes === stagedBytes && blocked.size + stubs.size === 0,
+    histories?.sizeBytes === stagedBytes && blocked.size + stubs.size === 0,
     'nothing leaks',
     '',
   )

@@ -70,7 +70,7 @@ export async function sendEvent(
   if (event === '') throw badOption('name the event to send')
   const firing = await findLive(action)
   if (hasSignal(firing, action.signalId)) return { outcome: 'waiting', isNew: false }
-  const isAwaited = readSummary(firing.memory!.summary)?.awaitedEvents.includes(event) === true
+  const isAwaited = readSummary(firing.history!.summary)?.awaitedEvents.includes(event) === true
   const outcome = await send(isAwaited ? action : { ...action, waitMs: 0 }, firing, {
     event,
     value,
@@ -240,7 +240,7 @@ function encodeSignal({ by, signalId }: Action, signal: Request): string {
 async function send(action: Action, firing: Firing, signal: Request): Promise<ActionOutcome> {
   const { monitor, id, signalId } = action
   if (!isOpen(firing)) throw endedError(firing)
-  const [text, from] = [encodeSignal(action, signal), firing.memory!.entries.length]
+  const [text, from] = [encodeSignal(action, signal), firing.history!.entries.length]
   const call = { job: firing.job.name, id, signalId, text }
   await monitor.scheduler.durables.signal(call, signal.order !== undefined).catch(throwAsRefusal)
   return awaitProcessing(action, firing, text, from, signal.event !== undefined)
@@ -255,7 +255,7 @@ async function awaitProcessing(
   isEvent = false,
 ): Promise<ActionOutcome> {
   const processing = await poll(action, firing, (current) => {
-    const index = current.memory!.signals.findLastIndex((one) => one.text === text)
+    const index = current.history!.signals.findLastIndex((one) => one.text === text)
     const start = current.id === firing.id ? from : 0
     return index < 0 ? undefined : findProcessing(current, index, start)
   })
@@ -276,7 +276,7 @@ async function poll<Found>(
   for (let current = firing; ;) {
     const found = find(current)
     if (found !== undefined) return found
-    if (current.memory!.isContinued === true) current = await findLive(action)
+    if (current.history!.isContinued === true) current = await findLive(action)
     else if (!isOpen(current) || !monitor.hasActiveWorker(current.job)) return undefined
     else if (systemClock.monotonic() >= untilMs) return undefined
     else await sleep(pollIntervalMs)

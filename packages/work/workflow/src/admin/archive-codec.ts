@@ -1,6 +1,6 @@
 /** The fields that the archive's record of a workflow has in addition to those of a saga. */
 import { createCodec } from '@settee/durable/internal/server'
-import { keyOfRequest } from '@settee/scheduler/internal/long-history'
+import { keyOfRequest } from '@settee/scheduler/internal/histories'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 
 /**
@@ -19,7 +19,7 @@ export const wholeWorkflowCodec = createWorkflowCodec(() => false)
 function createWorkflowCodec(omitsValues: typeof isTooLong) {
   return createCodec({
     historyOf(firing) {
-      const { entries, signals } = firing.memory!
+      const { entries, signals } = firing.history!
       if (!omitsValues(firing)) return { entries, signals }
       return {
         // The value of an entry follows its first line.
@@ -32,7 +32,7 @@ function createWorkflowCodec(omitsValues: typeof isTooLong) {
       }
     },
     write(firing, writer) {
-      const { summary = '', result = '', generation = 0, parent, ...flags } = firing.memory!
+      const { summary = '', result = '', generation = 0, parent, ...flags } = firing.history!
       writer.text(summary)
       writer.text(result)
       writer.number(generation)
@@ -48,7 +48,14 @@ function createWorkflowCodec(omitsValues: typeof isTooLong) {
       const isContinued = end === ends.continued
       if (end === ends.terminated) firing.stop = 'cancelled'
       const parent = job === '' ? undefined : { job, id }
-      Object.assign(firing.memory!, { summary, result, generation, parent, isContinued, isTrimmed })
+      Object.assign(firing.history!, {
+        summary,
+        result,
+        generation,
+        parent,
+        isContinued,
+        isTrimmed,
+      })
     },
   })
 }
@@ -60,10 +67,10 @@ function abridgeSignal(text: string): string {
 }
 
 function endOf(firing: Firing): number {
-  if (firing.memory!.isContinued === true) return ends.continued
+  if (firing.history!.isContinued === true) return ends.continued
   return isTerminated(firing) ? ends.terminated : ends.finished
 }
 
-function isTooLong({ memory }: Firing): boolean {
-  return memory!.entriesLength + memory!.signalsLength > maxHistoryLength
+function isTooLong({ history }: Firing): boolean {
+  return history!.entriesLength + history!.signalsLength > maxHistoryLength
 }

@@ -31,7 +31,7 @@ export const workflowLayout: TableLayout<Firing> = {
     ...defineSearchViews('workflow', 7),
   },
   rowOf(firing) {
-    const { generation = 0, summary, parent } = firing.memory!
+    const { generation = 0, summary, parent } = firing.history!
     const outcome = outcomeOf(firing)
     const row = describeFiring(firing, outcome)
     const stepCount = readSummary(summary)?.stepCount
@@ -59,20 +59,20 @@ export const workflowLayout: TableLayout<Firing> = {
     const code = errorCodeOf({ firing, summary: '' })
     const value = code && encodeError(Object.assign(new Error(code), { code }))
     const withoutValue = result === undefined ? '' : encodeResult({ ...result, value })
-    const memory = {
-      ...firing.memory!,
+    const history = {
+      ...firing.history!,
       entries: keepRunEntry(firing),
       signals: [],
       result: withoutValue,
       isTrimmed: true,
     }
-    return { ...firing, payload: '', memory }
+    return { ...firing, payload: '', history }
   },
 }
 
 /** Keeps the status and the number of steps. The whole history is erased. */
 export function remainsOfWorkflow(firing: Firing): Remains {
-  const { status = 'running', stepCount = 0 } = readSummary(firing.memory!.summary) ?? {}
+  const { status = 'running', stepCount = 0 } = readSummary(firing.history!.summary) ?? {}
   const summary: Summary = { status, stepCount, open: [], awaitedEvents: [], seen: 0 }
   const result = readResult(firing)
   return {
@@ -87,14 +87,14 @@ export function remainsOfWorkflow(firing: Firing): Remains {
 }
 
 /** It has no data of users, and the next run of the id takes its number from it. */
-function keepRunEntry({ memory }: Firing): string[] {
-  return memory!.entries.slice(0, readRunFacts(memory!.entries) === undefined ? 0 : 1)
+function keepRunEntry({ history }: Firing): string[] {
+  return history!.entries.slice(0, readRunFacts(history!.entries) === undefined ? 0 : 1)
 }
 
 /** Returns undefined if the workflow has no result, or if it is unreadable. */
-function readResult({ memory }: Firing): WorkflowResult | undefined {
+function readResult({ history }: Firing): WorkflowResult | undefined {
   try {
-    return memory!.result ? decodeResult(memory!.result) : undefined
+    return history!.result ? decodeResult(history!.result) : undefined
   } catch {
     return undefined
   }

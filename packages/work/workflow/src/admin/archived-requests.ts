@@ -2,7 +2,7 @@
 import { findInstance } from '@settee/durable/internal/admin'
 import { splitName, type Instances } from '@settee/durable/internal/server'
 import { isSetteeError } from '@settee/kit/internal'
-import type { RequestCall } from '@settee/scheduler/internal/long-history'
+import type { RequestCall } from '@settee/scheduler/internal/histories'
 import type { Firing } from '@settee/scheduler/internal/module'
 
 export async function findArchivedRequest(

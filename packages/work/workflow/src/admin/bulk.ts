@@ -49,7 +49,7 @@ export const applyService = defineService(
     }
     if (isPlainRetry && !isOpen(firing!)) {
       // The retry of its parent starts another child, so the work would be done twice.
-      if (!options.includeChildren && firing!.memory!.parent !== undefined) return 'omitted.child'
+      if (!options.includeChildren && firing!.history!.parent !== undefined) return 'omitted.child'
       const { history } = await action.recordings.read(firing!)
       if (!options.includeRefused && history.close?.how === 'failed' && hasRefused(history))
         return 'omitted.refusal'

@@ -38,12 +38,12 @@ export function examineCancel(firing: Firing, signalId: string): CancelState {
     return refuse('ended', messageCatalog.format('workflow.ended', { status }))
   }
   if (firing.stop !== '') return refuse('ended', messageCatalog.format('workflow.wasTerminated'))
-  const summary = readSummary(firing.memory!.summary)
+  const summary = readSummary(firing.history!.summary)
   if (summary === undefined) return refuse('refused', unreadable)
   // An ended workflow that an operator has just retried still has the summary of its end.
   if (summary.status !== 'running') return { isPending: false, mayBeRefused: true }
   if (summary.isCancelled || summary.isCompensating) return accepted
-  const index = firing.memory!.signals.findLastIndex(isCancellation)
+  const index = firing.history!.signals.findLastIndex(isCancellation)
   const isPending = index >= summary.seen
   // The running attempt decides, because its pivot may yet fail without effect.
   if (isPending && isRunning(firing)) return { isPending }
@@ -59,8 +59,10 @@ export function examineCancel(firing: Firing, signalId: string): CancelState {
  * Whether the cancellation is the next thing that a worker handles. An earlier signal or timer, or
  * the start itself, lets the code run first, and the code may reach a pivot or return.
  */
-function comesFirst({ memory }: Firing, { seen }: Summary, index: number): boolean {
-  return index === seen && memory!.problemJson === '' && memory!.wakeAt > memory!.signals[index]!.at
+function comesFirst({ history }: Firing, { seen }: Summary, index: number): boolean {
+  return (
+    index === seen && history!.problemJson === '' && history!.wakeAt > history!.signals[index]!.at
+  )
 }
 
 /** The summary has only the newest refusal. An older one is in the entries. */

@@ -26,8 +26,8 @@ export function childOf({ job, key }: Firing, { target }: Begin): Child {
 }
 
 /** Another workflow may have taken the id that the parent wanted for its child. */
-export function isChildOf({ memory }: Firing, { name, id }: Identity): boolean {
-  const { parent, entries } = memory!
+export function isChildOf({ history }: Firing, { name, id }: Identity): boolean {
+  const { parent, entries } = history!
   if (readRunFacts(entries)?.requestHash !== undefined) return false
   return parent?.id === id && splitName({ name: parent.job }).name === name
 }

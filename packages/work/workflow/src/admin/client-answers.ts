@@ -9,7 +9,7 @@ import {
 import type { ClientAnswers, ClientQueries, Row } from '@settee/durable/internal/admin'
 import { problemOf, unreadable, type Instances } from '@settee/durable/internal/server'
 import { isSetteeError } from '@settee/kit/internal'
-import { maxHistoryLength } from '@settee/scheduler/internal/long-history'
+import { maxHistoryLength } from '@settee/scheduler/internal/histories'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings } from '../api.ts'
 import { examineFamily } from './cancel.ts'
@@ -35,7 +35,7 @@ function createAnswers(instances: Instances): ClientAnswers {
       if (isOpen(firing)) return progressOf(rowOf(firing))
       instances.monitor.scheduler.durables.refuseErased(firing)
       if (isTerminated(firing)) return { result: '', isTerminated: true }
-      return { result: firing.memory!.result }
+      return { result: firing.history!.result }
     },
     detailsOf(row) {
       if (row.firing === undefined || isOpen(row.firing)) return progressOf(row)
@@ -50,7 +50,7 @@ async function findLatest(instances: Instances, name: string, id: string): Promi
   try {
     const firing = await findInstance(instances, name, id)
     // Otherwise the archive has lost the last generation.
-    if (firing.memory!.isContinued !== true) return firing
+    if (firing.history!.isContinued !== true) return firing
   } catch (error) {
     if (!isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) throw error
   }

@@ -36,7 +36,7 @@ export async function showWorkflow(
     problem = sanitize(messageOf(error))
     return { payload: '', history: new History(), signals: [] }
   })
-  const { generation = 0, parent, summary, isTrimmed } = firing.memory!
+  const { generation = 0, parent, summary, isTrimmed } = firing.history!
   const operationCount = recording.history.operations.size
   const from = Math.max(request.from ?? operationCount - limit + 1, 1)
   const valueOf = (source: string) => valueViewOf(firing, recording, source)
@@ -107,7 +107,7 @@ function offersOf(firing: Firing, history: History): Offer[] {
     // A workflow that has failed after its pivot is stuck at a step that has ended.
     if (step.endsWith(undoSuffix) || history.find(step)?.end === undefined) add('skip', step)
   }
-  const open = readSummary(firing.memory!.summary)?.open ?? []
+  const open = readSummary(firing.history!.summary)?.open ?? []
   for (const { key, kind } of open) if (kind === 'sleep') add('skip', key)
   for (const step of findCancelOptions(firing, history)) add('cancel', step)
   add('terminate')

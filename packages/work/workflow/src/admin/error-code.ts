@@ -23,7 +23,7 @@ function readFailure(firing: Firing): string | undefined {
   const { status } = outcomeOf(firing)
   if (status !== 'failed' && status !== 'compensated') return undefined
   try {
-    return causeOf(decodeError(decodeResult(firing.memory!.result!).value!))
+    return causeOf(decodeError(decodeResult(firing.history!.result!).value!))
   } catch {
     // The error was erased, or another engine has written it.
     return undefined

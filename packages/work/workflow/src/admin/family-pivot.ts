@@ -41,7 +41,7 @@ export const inspectChildService = defineService(
   async (instances, { name, id, parent }: Child): Promise<Member> => {
     const child = await peekLive(instances.monitor, name, id)
     if (child === undefined || !isChildOf(child, parent)) return { children: [] }
-    const { pivot, isCancelled } = readSummary(child.memory!.summary) ?? {}
+    const { pivot, isCancelled } = readSummary(child.history!.summary) ?? {}
     if (isCancelled) return { children: [] }
     return { pivot, children: pivot === undefined ? await listOpenChildren(instances, child) : [] }
   },

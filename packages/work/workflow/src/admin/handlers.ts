@@ -40,7 +40,7 @@ const startService = defineService(
   'start',
   async ({ monitor }, fields: Record<'job' | 'id' | 'payload', string> & { trace?: string }) => {
     const call = { trace: '', ...fields, at: 0, delayMs: 0, priority: 0 }
-    return (await monitor.scheduler.longHistories.launch(call)) === 'stored'
+    return (await monitor.scheduler.histories.launch(call)) === 'stored'
   },
 )
 

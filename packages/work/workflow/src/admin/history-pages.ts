@@ -110,7 +110,7 @@ async function readPart(
     const signals = take(history.signals, signalIndex, budget, ({ text }) => text)
     return {
       ...part,
-      generation: firing.memory!.generation ?? 0,
+      generation: firing.history!.generation ?? 0,
       ...(from === undefined && { payload: history.payload }),
       entries,
       signals,

@@ -30,7 +30,7 @@ export const workflowKind: Kind = {
     if (kind === 'mismatch' || kind === 'bug') return kind
     if (kind === 'unreadError' || kind === 'leftEffect' || kind === 'overdue') return 'unnoticed'
     if (key?.endsWith(undoSuffix)) return 'compensation'
-    return readSummary(firing.memory!.summary)?.pivot === undefined ? 'troubled' : 'afterPivot'
+    return readSummary(firing.history!.summary)?.pivot === undefined ? 'troubled' : 'afterPivot'
   },
   describeIncident(kind, reason) {
     if (kind === 'dead')

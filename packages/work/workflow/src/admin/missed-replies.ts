@@ -5,7 +5,7 @@
 import { callOwner, defineService, isOpen } from '@settee/durable/internal/admin'
 import type { Instances } from '@settee/durable/internal/server'
 import { isSetteeError } from '@settee/kit/internal'
-import { encodeReply } from '@settee/scheduler/internal/long-history'
+import { encodeReply } from '@settee/scheduler/internal/histories'
 import { isErased, isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { runMarkOf, tagPrefixOf } from '../core/operation.ts'
 import { childOf, isChildOf, waitForStarts, type Child } from './children.ts'
@@ -25,7 +25,7 @@ export async function findMissedReplies(
   for (const operation of [...history.operations.values(), ...history.discarded.values()]) {
     const { begin, effectKey, key } = operation
     const tag =
-      tagPrefixOf({ generation: parent.memory!.generation!, runMark: runMarkOf(history.run) }) +
+      tagPrefixOf({ generation: parent.history!.generation!, runMark: runMarkOf(history.run) }) +
       effectKey
     if (begin.target === undefined || answeredTags.has(tag)) continue
     if (begin.kind !== 'child') return { unknownKey: key }
@@ -46,7 +46,7 @@ export const findReplyService = defineService(
     if (firing === undefined) return undefined
     if (isOpen(firing)) return replyTagOf(firing) === tag ? [] : undefined
     const kind = isTerminated(firing) ? 'terminated' : 'ended'
-    return [encodeReply({ tag, kind, result: kind === 'ended' ? firing.memory!.result! : '' })]
+    return [encodeReply({ tag, kind, result: kind === 'ended' ? firing.history!.result! : '' })]
   },
 )
 
@@ -66,6 +66,6 @@ async function findChild(
 }
 
 /** A child that was retried from the archive has none, and does not reply. */
-function replyTagOf({ memory }: Firing): unknown {
-  return 'replyTag' in memory! ? memory.replyTag : undefined
+function replyTagOf({ history }: Firing): unknown {
+  return 'replyTag' in history! ? history.replyTag : undefined
 }

@@ -16,7 +16,7 @@ export function outcomeOf(firing: Firing): WorkflowOutcome {
 }
 
 function readOutcome(firing: Firing): WorkflowOutcome {
-  const { isContinued, result = '' } = firing.memory!
+  const { isContinued, result = '' } = firing.history!
   if (isContinued === true) return { status: 'continued', why: '' }
   if (isTerminated(firing)) return { status: 'terminated', why: '' }
   try {

@@ -4,11 +4,11 @@ import { readEntry } from '../core/entries.ts'
 
 /** @param from only the entries from this index on count. */
 export function findProcessing(
-  { memory }: Firing,
+  { history }: Firing,
   signalIndex: number,
   from: number,
 ): { readonly refusal?: string } | undefined {
-  const { entries } = memory!
+  const { entries } = history!
   for (let i = entries.length - 1; i >= from; i--) {
     const [head = ''] = entries[i]!.split('\n', 1)
     if (!head.includes(`"signal":${signalIndex}`)) continue

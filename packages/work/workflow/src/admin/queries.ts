@@ -35,7 +35,8 @@ const listService = defineService(
   'list',
   (instances, { awaits, ...filter }: SharedListRequest & Pick<ListRequest, 'awaits'>) => {
     const accepts = awaits ? (row: Row) => awaitsEvent(row, awaits) : undefined
-    const acceptsEnded = ({ memory }: Firing) => memory!.isContinued !== true || Boolean(filter.id)
+    const acceptsEnded = ({ history }: Firing) =>
+      history!.isContinued !== true || Boolean(filter.id)
     const describe = createRowDescriber(instances.monitor)
     return listOwnForOperator(instances, { ...filter, accepts, acceptsEnded }, describe)
   },

@@ -52,7 +52,7 @@ export class Recordings {
   /** Finds a run with its history, by default the latest. */
   async find({ workflow, id, generation, run, runNumber }: RunSelector): Promise<Firing> {
     const firing = await findInstance(this.#instances, workflow, id, { generation, run, runNumber })
-    if (firing.memory!.isTrimmed !== true) return firing
+    if (firing.history!.isTrimmed !== true) return firing
     const query = {
       name: '',
       id,
@@ -74,7 +74,7 @@ export class Recordings {
     const recent = last?.key === key && clock.monotonic() < last.untilMs && last.firing.deref()
     if (recent) return recent
     const firing = await this.find(selector)
-    if (firing !== resident && firing.memory!.entries.length >= reuse.minEntryCount)
+    if (firing !== resident && firing.history!.entries.length >= reuse.minEntryCount)
       this.#lastLarge = {
         key,
         firing: new WeakRef(firing),

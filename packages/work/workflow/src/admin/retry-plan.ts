@@ -31,7 +31,7 @@ export function planRetry(firing: Firing, history: History): RetryPlan {
   const retrying = isOpen(firing) ? findRetryingSteps(firing) : []
   if (history.isExternal && retrying.length === 0) return planExternal(firing, history)
   if (isOpen(firing)) return planForOpen(firing, history, retrying)
-  if (firing.memory!.isTrimmed === true)
+  if (firing.history!.isTrimmed === true)
     return { kind: 'refuse', reason: messageCatalog.format('workflow.incomplete') }
   if (history.close?.how !== 'failed' || history.cancellation || isTerminated(firing))
     return needsStep
@@ -45,7 +45,7 @@ function planExternal(firing: Firing, history: History): RetryPlan {
   if (isOpen(firing) || finish?.status !== 'failed')
     return { kind: 'refuse', reason: messageCatalog.format('workflow.externalRetry') }
   const needed = [...open, operations.get(close!.key ?? '')]
-  if (firing.memory!.parent !== undefined || needed.some((one) => one?.begin.target))
+  if (firing.history!.parent !== undefined || needed.some((one) => one?.begin.target))
     return { kind: 'refuse', reason: messageCatalog.format('workflow.externalRelatives') }
   return { kind: 'continue', key: '', failedKey: '' }
 }
@@ -62,7 +62,7 @@ function planForOpen(firing: Firing, history: History, retrying: readonly string
     .filter(({ outcome }) => outcome?.status === 'unknown' || outcome?.incident)
     .map((one) => one.key)
   // The summary has the first awaited steps. Among the others, the worker refuses the losers of races.
-  const listed = new Set(readSummary(firing.memory!.summary)?.open.map((one) => one.key))
+  const listed = new Set(readSummary(firing.history!.summary)?.open.map((one) => one.key))
   const awaited = [...retrying, ...waiting.filter((one) => listed.has(one))]
   const all = awaited.length === 0 ? [] : [...new Set([...awaited, ...waiting])]
   const keys = all.filter((one) => !needsJudgement(history, one))
@@ -158,10 +158,10 @@ function mustNotRepeat(outcome: Operation['outcome']): boolean {
 
 /** Returns the steps and compensations that wait for their next attempt or for an operator. */
 export function findRetryingSteps(firing: Firing): string[] {
-  const { phase, memory } = firing
+  const { phase, history } = firing
   const problem = problemOf(firing)
   if (phase === 'dead' || problem?.kind === 'mismatch' || problem?.kind === 'bug') return []
-  const open = readSummary(memory!.summary)?.open ?? []
+  const open = readSummary(history!.summary)?.open ?? []
   const retrying = open.filter(({ kind, until }) => kind === 'step' && until !== undefined)
   const blockedKey = problem?.kind === 'step' ? problem.key : ''
   return [...new Set([blockedKey, ...retrying.map(({ key }) => key)])].filter(Boolean)

@@ -7,7 +7,7 @@ import { messageCatalog } from '../message-catalog.ts'
 /** Maps the key of each attempted step to the reason why a retry from it is refused, or to ''. */
 export function findRetryRefusals(firing: Firing, history: History): Map<string, string> {
   const points = findRetryPoints(history)
-  if (firing.memory!.isTrimmed === true)
+  if (firing.history!.isTrimmed === true)
     for (const key of points.keys()) points.set(key, messageCatalog.format('workflow.incomplete'))
   if (!isTerminated(firing)) return points
   // A terminated workflow has received no further replies, so it would wait for them for ever.

@@ -2,7 +2,7 @@
 import { findInstance } from '@settee/durable/internal/admin'
 import type { Instances } from '@settee/durable/internal/server'
 import { isSetteeError, messageOf } from '@settee/kit/internal'
-import { jobError } from '@settee/scheduler/internal/long-history'
+import { jobError } from '@settee/scheduler/internal/histories'
 import {
   parseJobName,
   readRunFacts,
@@ -19,7 +19,7 @@ export async function findRun(
   runNumber: number,
 ): Promise<Firing> {
   const firing = await findInstance(instances, name, id, { runNumber }).catch(ignoreAbsence)
-  if (firing !== undefined && firing.memory!.isContinued !== true) return firing
+  if (firing !== undefined && firing.history!.isContinued !== true) return firing
   const message = `run ${runNumber} of workflow "${name}" with id "${id}" was not started, or is no longer stored`
   throw jobError('SETTEE_JOB_NOT_FOUND', message)
 }
@@ -33,7 +33,7 @@ export async function findLatestFacts(
   try {
     const selector = { workflow: parseJobName(job).name, id }
     const firing = await recordingsOf(instances).find(selector).catch(ignoreAbsence)
-    return firing && (readRunFacts(firing.memory!.entries) ?? { number: 1 })
+    return firing && (readRunFacts(firing.history!.entries) ?? { number: 1 })
   } catch (cause) {
     throw jobError(
       'SETTEE_JOB_BUSY',

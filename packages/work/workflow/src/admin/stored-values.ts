@@ -26,7 +26,7 @@ export function findValue(
   source: string,
 ): StoredValue | undefined {
   const { payload } = recording
-  const { summary, result = '' } = firing.memory!
+  const { summary, result = '' } = firing.history!
   const name = source.slice(source.indexOf(':') + 1)
   if (source.startsWith('step:')) return findStepValue(recording, name)
   if (source.startsWith('signal:')) return findSignalValue(recording, Number(name))

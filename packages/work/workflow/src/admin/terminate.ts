@@ -100,14 +100,14 @@ export async function stopFiring(monitor: Monitor, { job, key }: Firing): Promis
     await writer.submit('cancel', { job: firing.job.name, firing: firing.id, isDeadOnly: false })
     while (!hasEnded(firing) && systemClock.monotonic() < untilMs) await sleep(pollIntervalMs)
     // The workflow may just have continued as new.
-    if (firing.memory!.isContinued !== true) return firing
+    if (firing.history!.isContinued !== true) return firing
   }
 }
 
 /** Returns the children whose end the parent has not seen. */
 async function listChildren(instances: Instances, parent: Firing): Promise<Child[]> {
   const recordings = recordingsOf(instances)
-  const isTrimmed = parent.memory!.isTrimmed === true
+  const isTrimmed = parent.history!.isTrimmed === true
   const selector = { workflow: splitName(parent.job).name, id: parent.key, run: parent.id }
   const { history } = await recordings.read(isTrimmed ? await recordings.find(selector) : parent)
   return [...history.operations.values(), ...history.discarded.values()]

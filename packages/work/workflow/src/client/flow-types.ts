@@ -3,7 +3,7 @@ import type { AttemptOptions, SagaEvent, Step } from '@settee/durable/internal'
 import type { AttributeValues } from '@settee/durable/internal/client'
 import type { LogFields, Stored } from '@settee/kit/internal'
 import type { WorkflowQuery } from '../queries/types.ts'
-import type { Limit } from '@settee/scheduler/internal/long-history'
+import type { Limit } from '@settee/scheduler/internal/histories'
 import type { WorkflowRequest } from './request-types.ts'
 import type { Workflow } from './workflow-types.ts'
 

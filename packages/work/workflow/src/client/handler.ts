@@ -5,7 +5,7 @@ import type { Handler } from '@settee/scheduler/internal'
 import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
 import { allowEagerStarts } from '@settee/scheduler/internal/eager'
 import { serveInspections } from '@settee/scheduler/internal/inspections'
-import { longHistoryOf } from '@settee/scheduler/internal/long-history'
+import { historyLinkOf } from '@settee/scheduler/internal/histories'
 import { jobNameOf } from '../job.ts'
 import { answerInspection } from '../queries/answer.ts'
 import { createRunner } from '../runner/index.ts'
@@ -19,7 +19,7 @@ export function createHandler(
 ): Handler<unknown> {
   const { clock, random, tracer } = ctx
   const worker = workerOf(ctx)
-  const link = longHistoryOf(ctx)
+  const link = historyLinkOf(ctx)
   const isDraining = (): boolean => worker.isDraining
   const stepDefaults = stepDefaultsOf(ctx)
   if (usesDefaultPolicy([workflow.stepDefaults, stepDefaults]))

@@ -5,9 +5,9 @@ import { badInput, DurableLink, hasCause, unlessAborted } from '@settee/durable/
 import type { Definition, DurableKind } from '@settee/durable/internal/client'
 import { currentContext, isSetteeError } from '@settee/kit/internal'
 import { messageOf, type SetteeError } from '@settee/kit/internal'
-import { jobError, keyOfRequest, requestKeyLength } from '@settee/scheduler/internal/long-history'
-import { longHistoryOf, type LongHistoryApi } from '@settee/scheduler/internal/long-history'
-import type { RequestCall, RequestState } from '@settee/scheduler/internal/long-history'
+import { jobError, keyOfRequest, requestKeyLength } from '@settee/scheduler/internal/histories'
+import { historyLinkOf, type HistoryApi } from '@settee/scheduler/internal/histories'
+import type { RequestCall, RequestState } from '@settee/scheduler/internal/histories'
 import { checkOptions } from '../check-options.ts'
 import { readEntry, type EntryOf } from '../core/entries.ts'
 import { requestEventPrefix } from '../core/request-entries.ts'
@@ -37,14 +37,14 @@ const maxDirectLength = 2 ** 13
 
 export class RequestClient {
   readonly #ctx: AppContext
-  readonly #api: LongHistoryApi
+  readonly #api: HistoryApi
   /** It is not shared, so that the callers of `result` cannot delay an answer. */
   readonly #link: DurableLink
   #sendingCount = 0
 
   constructor(ctx: AppContext, kind: DurableKind) {
     this.#ctx = ctx
-    this.#api = longHistoryOf(ctx)
+    this.#api = historyLinkOf(ctx)
     this.#link = new DurableLink(ctx, kind)
   }
 

@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto'
 import { currentContext, isSetteeError } from '@settee/kit/internal'
 import type { Enqueued } from '@settee/scheduler/internal'
-import { addRunHead, jobError } from '@settee/scheduler/internal/long-history'
-import type { LongHistoryApi, RunApi } from '@settee/scheduler/internal/long-history'
+import { addRunHead, jobError } from '@settee/scheduler/internal/histories'
+import type { HistoryApi, RunApi } from '@settee/scheduler/internal/histories'
 import { attachRestart, buildRunHead, type RunSettings } from '../run-settings.ts'
 import type { StartedWorkflow } from './client-types.ts'
 
@@ -33,7 +33,7 @@ export class RunStart {
     return addRunHead(buildRunHead(this.#settings, this.#requestId), payload)
   }
 
-  async launch(...[call, signal]: Launch): ReturnType<LongHistoryApi['launch']> {
+  async launch(...[call, signal]: Launch): ReturnType<HistoryApi['launch']> {
     if (signal !== undefined) this.#repeat = { signalId: signal.signalId }
     const text =
       signal && attachRestart(signal.text, call.job, this.#payload, this.#settings, call.trace)

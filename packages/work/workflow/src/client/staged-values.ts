@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import type { SignalBranches } from '@settee/scheduler/internal/durable'
-import { stagedRef, type LongHistoryApi } from '@settee/scheduler/internal/long-history'
+import { stagedRef, type HistoryApi } from '@settee/scheduler/internal/histories'
 
 /** The context of the branch that deletes a staged value after a rollback. @format */
 export interface StagedValue {
@@ -21,10 +21,10 @@ const maxInlineBytes = 32 * 1024
 const referencePrefix = stagedRef('')
 
 export class StagedValues {
-  readonly #link: LongHistoryApi
+  readonly #link: HistoryApi
   readonly #branches: SignalBranches
 
-  constructor(link: LongHistoryApi, branches: SignalBranches) {
+  constructor(link: HistoryApi, branches: SignalBranches) {
     this.#link = link
     this.#branches = branches
   }

@@ -7,7 +7,7 @@ import {
 } from '@settee/kit/internal'
 import type { EnqueueOptions } from '@settee/scheduler/internal'
 import { findNewIdProblem } from '@settee/scheduler/internal/durable'
-import { jobError } from '@settee/scheduler/internal/long-history'
+import { jobError } from '@settee/scheduler/internal/histories'
 import { badOption, workflowError } from '../errors.ts'
 import { readRunSettings, type RunSettings } from '../run-settings.ts'
 import type { WorkflowRunOptions, WorkflowStartOptions } from './client-types.ts'

@@ -16,11 +16,11 @@ import {
   type EnqueueTransport,
 } from '@settee/scheduler/internal/durable'
 import {
-  longHistoryOf,
+  historyLinkOf,
   type FiringOutcome,
-  type LongHistoryApi,
+  type HistoryApi,
   type RunApi,
-} from '@settee/scheduler/internal/long-history'
+} from '@settee/scheduler/internal/histories'
 import { decodeResult, describeReport } from '../core/summary.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
@@ -49,7 +49,7 @@ import { readStartOptions, runOptionNames } from './start-options.ts'
 import type { InternalWorkflow, Workflow } from './workflow-types.ts'
 
 type Call = Parameters<EnqueueTransport['send']>[0]
-type FirstSignal = Parameters<LongHistoryApi['launch']>[1]
+type FirstSignal = Parameters<HistoryApi['launch']>[1]
 
 /** The context of the branch that starts a workflow. `text` is the payload in Base64. @format */
 interface Start extends Omit<Call, 'payload'> {
@@ -76,7 +76,7 @@ const signalWithStartNames = { input: true, signalId: true, ...runOptionNames } 
 const maxTrackedStarts = 10_000
 
 export class WorkflowClient {
-  readonly #link: LongHistoryApi & RunApi
+  readonly #link: HistoryApi & RunApi
   readonly #jobs: ReturnType<typeof jobClientOf>
   readonly #queries: QueryClient
   readonly #stagedValues: StagedValues
@@ -86,7 +86,7 @@ export class WorkflowClient {
 
   constructor(ctx: AppContext) {
     this.#queries = new QueryClient(ctx)
-    this.#link = longHistoryOf(ctx)
+    this.#link = historyLinkOf(ctx)
     this.#jobs = jobClientOf(ctx)
     this.#requests = new RequestClient(ctx, workflowKind)
     const { shorten, release } = (this.#stagedValues = new StagedValues(

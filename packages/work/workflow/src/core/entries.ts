@@ -9,7 +9,7 @@
 import { fromStoredForm, toStoredForm } from '@settee/durable/internal/core'
 import type { Report, StepEnding } from '@settee/durable/internal/core'
 import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
-import type { RunEntry } from '@settee/scheduler/internal/long-history'
+import type { RunEntry } from '@settee/scheduler/internal/histories'
 import { externalEntryKind, type externalMark } from '../external/format.ts'
 import type { ExternalEntry, ExternalRetryEntry } from '../external/format.ts'
 import type { AnswerEntry, RequestEntry } from './request-entries.ts'

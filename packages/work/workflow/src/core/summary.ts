@@ -4,7 +4,7 @@
  * must not change.
  */
 import type { Report } from '@settee/durable/internal/core'
-import type { SummaryRevision } from '@settee/scheduler/internal/long-history'
+import type { SummaryRevision } from '@settee/scheduler/internal/histories'
 import { readRecord, writeRecord, type FinalStatus, type OperationKind } from './entries.ts'
 import type { StoredProgress } from './progress.ts'
 

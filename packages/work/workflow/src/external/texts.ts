@@ -9,7 +9,7 @@
  * Without a value, the text ends with that line. @format
  */
 import { parseWithLongNumbers } from '@settee/kit/internal'
-import { reusingPrefix } from '@settee/scheduler/internal/long-history'
+import { reusingPrefix } from '@settee/scheduler/internal/histories'
 
 const externalPrefixes = { value: 'j', signal: 'e', start: reusingPrefix } as const
 

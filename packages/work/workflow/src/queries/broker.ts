@@ -85,8 +85,8 @@ class QueryBroker {
     for (let pauseMs = pause.minMs; mayWait(query, catchUpMs); pauseMs = await backOff(pauseMs)) {
       const firing = state.durables.get(name)
       if (firing === undefined) return
-      const { id, memory } = firing
-      if (!signalCounts.has(id)) signalCounts.set(id, memory!.signals.length)
+      const { id, history } = firing
+      if (!signalCounts.has(id)) signalCounts.set(id, history!.signals.length)
       if (!(await isBehind(this.#instances, firing, signalCounts.get(id)!))) return
       if (this.#lacksWorker(query, firing)) return
       writer.expedite()
@@ -110,7 +110,7 @@ class QueryBroker {
       throw refuseQuery('notStarted', `${subject} has not begun to run yet`)
     }
     const history = await this.#scheduler.durables.readHistory(firing)
-    const identity = { id: selector.id, generation: firing.memory!.generation! }
+    const identity = { id: selector.id, generation: firing.history!.generation! }
     const texts = encodeInspection(question, { ...identity, ...history })
     const ask = () => this.#ask(query, firing, texts)
     const isLarge = texts.reduce((sum, { length }) => sum + length, 0) > maxSmallLength
@@ -125,7 +125,7 @@ class QueryBroker {
       const isUnknown = isSetteeError(error) && error.code.endsWith('_NOT_FOUND')
       throw isUnknown ? refuseQuery('unknownId', messageOf(error)) : error
     }
-    const { isTrimmed, isContinued } = firing.memory!
+    const { isTrimmed, isContinued } = firing.history!
     const lacksLatest = isContinued === true && (selector.generation ?? selector.run) === undefined
     if (isErased(firing)) throw refuseQuery('notKept', `an operator has erased ${subject}`)
     if (isTrimmed === true || lacksLatest)
@@ -139,7 +139,7 @@ class QueryBroker {
     { job, key: id }: Firing,
     texts: readonly string[],
   ): Promise<QueryReply | undefined> {
-    const { inspections } = this.#scheduler.longHistories
+    const { inspections } = this.#scheduler.histories
     const request = { job: job.name, id, texts, untilMs: query.untilMs }
     const asked = new Set<string>()
     const unfit: QueryReply[] = []
@@ -160,9 +160,9 @@ class QueryBroker {
 
   /** False while a worker may still be connecting. */
   #lacksWorker(query: OpenQuery, { job }: Firing): boolean {
-    const { longHistories, isWarming } = this.#scheduler
+    const { histories, isWarming } = this.#scheduler
     if (mayWait(query, isWarming ? catchUpMs : joinMs)) return false
-    return longHistories.inspections.listWorkers(job.name).length === 0
+    return histories.inspections.listWorkers(job.name).length === 0
   }
 
   #requireTime({ untilMs, subject }: OpenQuery): void {

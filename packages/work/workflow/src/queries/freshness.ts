@@ -6,8 +6,8 @@ import { readSummary } from '../admin/outcome.ts'
 import { recordingsOf } from '../admin/recording.ts'
 
 /** The scheduler writes the entry `run` itself, before any worker has the workflow. */
-export function hasBegun({ memory }: Firing): boolean {
-  return memory!.entries.length > (readRunFacts(memory!.entries) === undefined ? 0 : 1)
+export function hasBegun({ history }: Firing): boolean {
+  return history!.entries.length > (readRunFacts(history!.entries) === undefined ? 0 : 1)
 }
 
 /**
@@ -20,7 +20,7 @@ export async function isBehind(
   signalCount: number,
 ): Promise<boolean> {
   if (!isOpen(firing) || firing.phase === 'dead' || firing.phase === 'deferred') return false
-  const { seen } = firing.memory!
+  const { seen } = firing.history!
   if (!isRunning(firing)) return !firing.job.isPaused && (!hasBegun(firing) || seen < signalCount)
   if (!hasBegun(firing)) return true
   return signalCount > 0 && hasPendingSignal(instances, firing, signalCount)
@@ -32,7 +32,7 @@ async function hasPendingSignal(
   signalCount: number,
 ): Promise<boolean> {
   const { history, signals } = await recordingsOf(instances).read(firing)
-  const { entries, summary, seen } = firing.memory!
+  const { entries, summary, seen } = firing.history!
   // The summary must belong to the entries that were read.
   if (history.entryCount < entries.length) return true
   // While a step runs, a worker stores nothing for an event that the function does not wait for.

@@ -8,7 +8,7 @@ import {
   numberOption,
   type Random,
 } from '@settee/kit/internal'
-import { checkLimit, checkLimitKey, maxTraceLength } from '@settee/scheduler/internal/long-history'
+import { checkLimit, checkLimitKey, maxTraceLength } from '@settee/scheduler/internal/histories'
 import { checkOptions } from '../check-options.ts'
 import { checkEventKind } from '../client/event-kind.ts'
 import type { FlowStartOptions, FlowStepOptions } from '../client/flow-types.ts'

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { describeDataType } from '@settee/durable/internal'
 import { buildCancellation } from '@settee/durable/internal/core'
-import { addRunHead, withAttributes, type Effect } from '@settee/scheduler/internal/long-history'
+import { addRunHead, withAttributes, type Effect } from '@settee/scheduler/internal/histories'
 import type { Begin, EntryOf } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { roundAfter, tagPrefixOf, type Operation } from '../core/operation.ts'

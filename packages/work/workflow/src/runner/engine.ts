@@ -14,7 +14,7 @@ import type {
   NextAction,
 } from '@settee/durable/internal/runner'
 import { attachReport, endedProblem, never } from '@settee/scheduler/internal/durable'
-import { maxSummaryLength, type LongCheckpoint } from '@settee/scheduler/internal/long-history'
+import { maxSummaryLength, type WorkflowCheckpoint } from '@settee/scheduler/internal/histories'
 import { writeRecord, type Entry } from '../core/entries.ts'
 import type { Limits } from '../core/limits.ts'
 import { listProgress } from '../core/progress.ts'
@@ -152,7 +152,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     return this.#awaitSlot(action, Math.min(instance.wakeAt, never))
   }
 
-  #awaitSlot(checkpoint: LongCheckpoint, nextDecisionAt: number): LongCheckpoint {
+  #awaitSlot(checkpoint: WorkflowCheckpoint, nextDecisionAt: number): WorkflowCheckpoint {
     this.#channel.attempt.nextDecisionAt = nextDecisionAt
     return { ...checkpoint, wakeAt: this.#channel.confirmedAt }
   }
@@ -216,7 +216,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     return attachReport(last, history.finish.report)
   }
 
-  #continue(checkpoint: LongCheckpoint): LongCheckpoint {
+  #continue(checkpoint: WorkflowCheckpoint): WorkflowCheckpoint {
     const { history } = this.#instance
     const next = {
       job: history.close!.job!,
@@ -226,7 +226,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     return { ...checkpoint, effects: [...checkpoint.effects!, { kind: 'continue', ...next }] }
   }
 
-  #wait(checkpoint: LongCheckpoint): LongCheckpoint {
+  #wait(checkpoint: WorkflowCheckpoint): WorkflowCheckpoint {
     const { hasWork, fault } = this.#instance
     const { problem } = this
     const dueAt = Math.min(this.#instance.wakeAt, this.#claims?.wakeAt ?? Infinity)
@@ -240,7 +240,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   }
 
   /** A workflow with unused events remains as an incident until an operator dismisses them. */
-  #finish(checkpoint: LongCheckpoint): LongCheckpoint {
+  #finish(checkpoint: WorkflowCheckpoint): WorkflowCheckpoint {
     const { history, identity } = this.#instance
     const end = resultOf(history, identity.generation)
     const result = encodeResult(

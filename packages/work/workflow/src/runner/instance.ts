@@ -7,7 +7,7 @@ import { retryPolicy, type Problem, type Release, type Report } from '@settee/du
 import { Unsaved } from '@settee/durable/internal/runner'
 import type { LogFields, Random } from '@settee/kit/internal'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
-import type { Effect, RunApi } from '@settee/scheduler/internal/long-history'
+import type { Effect, RunApi } from '@settee/scheduler/internal/histories'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import type { Host } from '../core/agenda.ts'
 import { findOverdueProblem } from '../core/deadline.ts'

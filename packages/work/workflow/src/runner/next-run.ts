@@ -1,5 +1,5 @@
 /** What a generation passes on at its end: its run to the next generation, or late events to the next run. */
-import { addRunHead, type LongCheckpoint } from '@settee/scheduler/internal/long-history'
+import { addRunHead, type WorkflowCheckpoint } from '@settee/scheduler/internal/histories'
 import type { Host } from '../core/agenda.ts'
 import { writeRecord, type Entry } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
@@ -12,7 +12,11 @@ export function passOnRun({ run, deadlineAt }: History, payload: string): string
 }
 
 /** Lets the last checkpoint start the next run, if events that were sent with `ifEnded` are unread. */
-export function addNextRun(host: Host, checkpoint: LongCheckpoint, at: number): LongCheckpoint {
+export function addNextRun(
+  host: Host,
+  checkpoint: WorkflowCheckpoint,
+  at: number,
+): WorkflowCheckpoint {
   const { history, signals } = host
   if (history.firstUnprocessed >= signals.length) return checkpoint
   const unread = [...signals.keys()].filter(

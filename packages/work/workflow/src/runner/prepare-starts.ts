@@ -2,7 +2,7 @@
 import { accessDeniedCode } from '@settee/bolt/internal'
 import type { Problem } from '@settee/durable/internal/core'
 import { isSetteeError, messageOf } from '@settee/kit/internal'
-import type { RunApi } from '@settee/scheduler/internal/long-history'
+import type { RunApi } from '@settee/scheduler/internal/histories'
 import type { History } from '../core/history.ts'
 import { beginOf } from './effects.ts'
 import type { Identity, Request } from './request.ts'

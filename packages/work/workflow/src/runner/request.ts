@@ -1,6 +1,6 @@
 /** An operation as the workflow's code has requested it. For a caller's requests, see request-handlers.ts. */
 import type { SagaEvent, Step, StepSettings } from '@settee/durable/internal'
-import type { Attributes } from '@settee/scheduler/internal/long-history'
+import type { Attributes } from '@settee/scheduler/internal/histories'
 import type { Begin, Feature } from '../core/entries.ts'
 import type { LimitUse } from '../core/limited-steps.ts'
 import type { RunSettings } from '../run-settings.ts'

@@ -2,7 +2,7 @@
 import type { Problem } from '@settee/durable/internal/core'
 import type { AttemptChannel, HistoryStore } from '@settee/durable/internal/runner'
 import { isSetteeError } from '@settee/kit/internal'
-import { maxStepClaims, type PermitApi } from '@settee/scheduler/internal/long-history'
+import { maxStepClaims, type PermitApi } from '@settee/scheduler/internal/histories'
 import type { LimitedStep } from '../core/limited-steps.ts'
 import type { Limits } from '../core/limits.ts'
 import { messageCatalog } from '../message-catalog.ts'

@@ -8,7 +8,7 @@ import { isSetteeError, runWithContext, type Timer } from '@settee/kit/internal'
 import { eagerExchanges } from '../../protocol/eager.ts'
 import { exchanges, protocol } from '../../protocol/frames.ts'
 import { inspectionExchanges } from '../../protocol/inspections.ts'
-import { longExchanges } from '../../protocol/long-frames.ts'
+import { historyExchanges } from '../../histories/protocol/frames.ts'
 import { partitionOfToken } from '../../protocol/partition-map.ts'
 import { partitionExchanges, routesWaitMs } from '../../protocol/partitions.ts'
 import type { PartitionMap } from '../../protocol/partition-map.ts'
@@ -31,7 +31,7 @@ export type SendOn = (
 
 const exchangesByName: Readonly<Record<string, Exchange>> = {
   ...exchanges,
-  ...longExchanges,
+  ...historyExchanges,
   ...eagerExchanges,
   ...inspectionExchanges,
   ...partitionExchanges,

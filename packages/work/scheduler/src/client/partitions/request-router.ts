@@ -1,7 +1,7 @@
 /** Chooses the partition for each request of one client, in its own process or on a node. */
 import type { EagerRequest, EagerResponse } from '../../protocol/eager.ts'
 import { inspectionExchanges } from '../../protocol/inspections.ts'
-import { hasLongHistory } from '../../protocol/job-name.ts'
+import { isWorkflowJob } from '../../protocol/job-name.ts'
 import { partitionOfId, partitionOfToken } from '../../protocol/partition-map.ts'
 import type { HeldRuns, Profile, Report, ReportReceipt } from '../../protocol/worker-api.ts'
 import { WorkerMultiplexer, type MultiplexerOptions } from './worker-multiplexer.ts'
@@ -61,7 +61,7 @@ export async function startOrdinarily(
   { call, at }: EagerRequest,
   send: (name: string, request: unknown) => Promise<unknown>,
 ): Promise<EagerResponse> {
-  const sending = hasLongHistory(call.job) ? send('launch', { call }) : send('enqueue', call)
+  const sending = isWorkflowJob(call.job) ? send('launch', { call }) : send('enqueue', call)
   return {
     verdict: (await sending) as EagerResponse['verdict'],
     at,

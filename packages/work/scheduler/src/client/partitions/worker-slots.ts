@@ -149,8 +149,8 @@ function timeoutOf(options: string): number {
 }
 
 /** The approximate size of a start in a frame, in characters. */
-function lengthOf({ payload, trace, key, memory, history, results }: Start): number {
-  const { entries = [], signals = [] } = memory ?? history ?? {}
+function lengthOf({ payload, trace, key, sagaHistory, history, results }: Start): number {
+  const { entries = [], signals = [] } = sagaHistory ?? history ?? {}
   let length = payload.length + trace.length + key.length + 100
   for (const text of [...entries, ...results]) length += text.length
   for (const { text } of signals) length += text.length

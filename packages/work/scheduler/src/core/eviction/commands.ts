@@ -1,6 +1,6 @@
 /** The journal commands of eviction. */
 import { list, optional, struct, text, uint } from '@settee/kit/internal/fields'
-import { longSignals, longText } from '../../protocol/long-fields.ts'
+import { largeSignals, largeText } from '../../histories/protocol/fields.ts'
 import { head } from './head.ts'
 
 /** `write` identifies the head row. A command has no effect if the firing has another one. */
@@ -16,10 +16,10 @@ export const evictionCommandFields = {
     firing: uint, dueAt: uint, entryCount: uint, signalCount: uint, write: uint, checksum: uint, previousWrite: uint,
   }),
   /** `payload` is empty for a durable firing. Without a `head`, the firing is given up. */
-  wake: struct({ ...target, head: optional(head), payload: longText }),
+  wake: struct({ ...target, head: optional(head), payload: largeText }),
   /** Copies the last entries and signals of the rows back into the state, and finally the payload. */
   refill: struct({
-    ...target, entryEnd: uint, entries: list(longText), signalEnd: uint, signals: longSignals,
-    payload: optional(longText),
+    ...target, entryEnd: uint, entries: list(largeText), signalEnd: uint, signals: largeSignals,
+    payload: optional(largeText),
   }),
 }

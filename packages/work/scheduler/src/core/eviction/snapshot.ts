@@ -1,15 +1,15 @@
 /** The part that version 3 of the snapshot adds for evicted firings. Pages are stored as they are. */
 import { bytes, list, struct, text, uint } from '@settee/kit/internal/fields'
 import type { FieldReader, FieldWriter } from '@settee/kit/internal/fields'
-import { longText, variants } from '../../protocol/long-fields.ts'
-import { signalContent } from '../signal-content.ts'
+import { largeText, variants } from '../../histories/protocol/fields.ts'
+import { signalContent } from '../../histories/core/signal-content.ts'
 import { Backlog, type Firing, type State } from '../state.ts'
 import { addToInbox } from './inbox.ts'
 import type { Delivery } from './stubs.ts'
 import { keepSignalIds } from './transitions.ts'
 
 const delivery = variants<Delivery>({
-  reply: struct({ at: uint, text: longText }),
+  reply: struct({ at: uint, text: largeText }),
   signal: struct({ at: uint, signal: signalContent, sender: text, tag: text }),
 })
 
@@ -22,7 +22,7 @@ const stubs = struct({
 /** Returns the firings in memory, open or ended, whose history begins in rows. */
 export function* listFiringsWithRows({ firings, ended }: State): Generator<Firing> {
   for (const group of [firings.values(), ...ended.values()])
-    for (const firing of group) if (firing.memory?.rows !== undefined) yield firing
+    for (const firing of group) if (firing.history?.rows !== undefined) yield firing
 }
 
 export function refersToRows(state: State): boolean {

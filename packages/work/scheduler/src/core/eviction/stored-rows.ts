@@ -15,32 +15,32 @@ export const storedRows = struct<StoredRows>({
 
 const absentSignal: StoredSignal = { at: 0, text: '' }
 
-export function payloadLengthOf({ payload, memory }: Firing): number {
-  return memory?.rows?.payloadLength ?? payload.length
+export function payloadLengthOf({ payload, history }: Firing): number {
+  return history?.rows?.payloadLength ?? payload.length
 }
 
 /** Puts placeholders before the entries and signals that the firing has. */
-export function addRows({ memory }: Firing, rows: StoredRows): void {
-  memory!.rows = rows
-  memory!.entries = new Array<string>(rows.entryCount).fill('').concat(memory!.entries)
+export function addRows({ history }: Firing, rows: StoredRows): void {
+  history!.rows = rows
+  history!.entries = new Array<string>(rows.entryCount).fill('').concat(history!.entries)
   const signals = new Array<StoredSignal>(rows.signalCount).fill(absentSignal)
-  memory!.signals = signals.concat(memory!.signals)
+  history!.signals = signals.concat(history!.signals)
 }
 
 /** The opposite of {@link addRows}: returns a copy that has only the replicated data. */
 export function withoutRows(firing: Firing): Firing {
-  const { memory } = firing
-  if (memory?.rows === undefined) return firing
-  const entries = memory.entries.slice(memory.rows.entryCount)
-  const signals = memory.signals.slice(memory.rows.signalCount)
-  return { ...firing, payload: '', memory: { ...memory, entries, signals } }
+  const { history } = firing
+  if (history?.rows === undefined) return firing
+  const entries = history.entries.slice(history.rows.entryCount)
+  const signals = history.signals.slice(history.rows.signalCount)
+  return { ...firing, payload: '', history: { ...history, entries, signals } }
 }
 
 /** Replaces the placeholders with what the rows have. */
 export function fillHistory(firing: Firing, { payload, entries, signals }: Segment): void {
-  const memory = firing.memory!
-  const { entryCount, signalCount } = memory.rows!
+  const history = firing.history!
+  const { entryCount, signalCount } = history.rows!
   firing.payload = payload
-  memory.entries = entries.slice(0, entryCount).concat(memory.entries.slice(entryCount))
-  memory.signals = signals.slice(0, signalCount).concat(memory.signals.slice(signalCount))
+  history.entries = entries.slice(0, entryCount).concat(history.entries.slice(entryCount))
+  history.signals = signals.slice(0, signalCount).concat(history.signals.slice(signalCount))
 }

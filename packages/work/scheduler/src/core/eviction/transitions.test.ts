@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { eraseRecord } from '../../../test/support/core/erased.ts'
 import { liveEvicted } from '../../../test/support/core/evicted.ts'
 import { applyRecord } from '../apply.ts'
-import { stageKeyOf } from '../staging.ts'
+import { stageKeyOf } from '../../histories/core/staging.ts'
 
 const job = 'workflow:w@1'
 

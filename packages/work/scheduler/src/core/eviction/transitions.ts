@@ -4,13 +4,13 @@
  *     in memory ─ evict ─► stub ─ wake ─► in memory, with placeholders ─ refill ─► whole
  *                           ▲──────── evict ───────┘
  */
-import { hasLongHistory } from '../../protocol/job-name.ts'
+import { isWorkflowJob } from '../../protocol/job-name.ts'
 import { callName, familyCallName } from '../call-ids.ts'
 import type { Content } from '../commands.ts'
 import { addOpenFiring, cancelAll, makeFiring, removeOpenFiring } from '../firings.ts'
 import { findFiring } from '../ended-lists.ts'
-import { makeLong, overheadBytes, type LongFiring } from '../long-history.ts'
-import { addSignal, sendSignal } from '../long-signals.ts'
+import { makeWorkflow, overheadBytes, type WorkflowFiring } from '../../histories/core/history.ts'
+import { addSignal, sendSignal } from '../../histories/core/signals.ts'
 import { dueAtOf, unindexDurable } from '../history.ts'
 import type { Firing, Job, State, Stub } from '../state.ts'
 import { maxHeadSignalIds, type Head } from './head.ts'
@@ -18,18 +18,18 @@ import { takeInbox } from './inbox.ts'
 import { addRows } from './stored-rows.ts'
 
 /** A follow-up job inherits the payload, which `apply` would not have after a wake. */
-export function canEvict({ phase, memory, job }: Firing): boolean {
+export function canEvict({ phase, history, job }: Firing): boolean {
   if (phase !== 'deferred') return false
-  return memory === undefined || (memory.problemJson === '' && job.policy.next.length === 0)
+  return history === undefined || (history.problemJson === '' && job.policy.next.length === 0)
 }
 
 export function evict(state: State, content: Content<'evict'>): number {
   const { firing: id, dueAt, entryCount, signalCount, write, checksum } = content
   const firing = state.firings.get(id)
   if (firing === undefined || !canEvict(firing) || dueAtOf(firing) !== dueAt) return 0
-  const { job, key, memory } = firing
-  if ((memory?.rows?.write ?? 0) !== content.previousWrite) return 0
-  const { entries = [], signals = [], signalIds = [] } = memory ?? {}
+  const { job, key, history } = firing
+  if ((history?.rows?.write ?? 0) !== content.previousWrite) return 0
+  const { entries = [], signals = [], signalIds = [] } = history ?? {}
   if (entries.length !== entryCount || signals.length !== signalCount) return 0
   state.stubs.add({ job, id, dueAt, write, checksum }, familyCallName(job.name, key))
   if (signalIds.length > maxHeadSignalIds) keepSignalIds(state, id, [...signalIds])
@@ -61,7 +61,7 @@ export function wake(state: State, content: Content<'wake'>): number {
   else state.notifyFiring(firing)
   for (const one of takeInbox(state, id)) {
     if (one.kind === 'signal') sendSignal(state, callName(stub.job.name, firing.key), one)
-    else if (!isCancelled) addSignal(state, firing as LongFiring, one.text, one.at)
+    else if (!isCancelled) addSignal(state, firing as WorkflowFiring, one.text, one.at)
   }
   return 1
 }
@@ -70,10 +70,10 @@ export function wake(state: State, content: Content<'wake'>): number {
 export function rebuildFiring(state: State, stub: Stub, head: Head): Firing {
   const { id, job, write, checksum } = stub
   const firing = makeFiring(id, job, head.cause, head.scheduledAt, head)
-  if (head.memory === undefined) return firing
-  const signalIds = [...(state.stubs.signalIds.get(id) ?? head.memory.signalIds)]
-  Object.assign(firing.memory!, head.memory, { signalIds })
-  if (head.long !== undefined) makeLong(firing, head.long)
+  if (head.history === undefined) return firing
+  const signalIds = [...(state.stubs.signalIds.get(id) ?? head.history.signalIds)]
+  Object.assign(firing.history!, head.history, { signalIds })
+  if (head.workflow !== undefined) makeWorkflow(firing, head.workflow)
   const { entryCount, signalCount, payloadLength } = head
   addRows(firing, { write, checksum, entryCount, signalCount, payloadLength })
   return firing
@@ -82,7 +82,7 @@ export function rebuildFiring(state: State, stub: Stub, head: Head): Firing {
 /** Only the row had the enqueue id. */
 function makeLostFiring({ at }: State, { id, job }: Stub): Firing {
   const firing = makeFiring(id, job, 'call', at, { key: `(lost firing ${id})` })
-  return hasLongHistory(job.name) ? makeLong(firing, {}) : firing
+  return isWorkflowJob(job.name) ? makeWorkflow(firing, {}) : firing
 }
 
 /** Cancels the stubs of a job, and returns how many were not cancelled before. */
@@ -100,18 +100,18 @@ export function refill(state: State, content: Content<'refill'>): number {
   const { firing: id, write, entryEnd, entries, signalEnd, signals, payload } = content
   const job = state.jobs.get(content.job)
   const firing = state.firings.get(id) ?? (job && findFiring(state, job, id))
-  const rows = firing?.memory?.rows
+  const rows = firing?.history?.rows
   if (rows?.write !== write || rows.entryCount !== entryEnd || rows.signalCount !== signalEnd)
     return 0
-  const memory = firing!.memory!
+  const history = firing!.history!
   rows.entryCount -= entries.length
   rows.signalCount -= signals.length
   const replace = <Item>(items: readonly Item[], end: number, last: readonly Item[]) =>
     items.slice(0, end - last.length).concat(last, items.slice(end))
-  memory.entries = replace(memory.entries, entryEnd, entries)
-  memory.signals = replace(memory.signals, signalEnd, signals)
+  history.entries = replace(history.entries, entryEnd, entries)
+  history.signals = replace(history.signals, signalEnd, signals)
   if (payload === undefined) return 1
   firing!.payload = payload
-  delete memory.rows
+  delete history.rows
   return 1
 }

@@ -1,9 +1,9 @@
 /** The journal commands for partitions. */
 import { flag, list, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import type { ValueOf } from '@settee/kit/internal/fields'
-import { longText, variants } from '../../protocol/long-fields.ts'
-import { replyKinds, type Reply } from '../../protocol/long-history.ts'
-import { signalContent, type SignalContent } from '../signal-content.ts'
+import { largeText, variants } from '../../histories/protocol/fields.ts'
+import { replyKinds, type Reply } from '../../histories/protocol/history.ts'
+import { signalContent, type SignalContent } from '../../histories/core/signal-content.ts'
 import { layoutField } from './layout.ts'
 
 /** What a workflow sends to one that may be in another partition. */
@@ -19,9 +19,9 @@ export type Message =
   | { readonly kind: 'reply'; readonly text: string }
 
 const message = variants<Message>({
-  start: struct({ payload: longText, trace: text, isDetached: flag }),
+  start: struct({ payload: largeText, trace: text, isDetached: flag }),
   signal: struct({ signal: signalContent }),
-  reply: struct({ text: longText }),
+  reply: struct({ text: largeText }),
 })
 const address = struct({ job: text, id: text })
 export type Address = ValueOf<typeof address>

@@ -5,12 +5,12 @@
  *     sender:     effect ─► outbox ──── deliver, repeated ────► settle
  *     receiver:                      └─► receive, with a receipt ┘   └─ asked ─► forget
  */
-import { encodeReply, type Reply } from '../../protocol/long-history.ts'
+import { encodeReply, type Reply } from '../../histories/protocol/history.ts'
 import { callName } from '../call-ids.ts'
 import type { Content } from '../commands.ts'
 import { adjustCount } from '../lanes.ts'
-import { replyToSignal, postSignal, storeReply } from '../long-signals.ts'
-import { applyStart, startForSignal, startsTarget } from '../restarts.ts'
+import { replyToSignal, postSignal, storeReply } from '../../histories/core/signals.ts'
+import { applyStart, startForSignal, startsTarget } from '../../histories/core/restarts.ts'
 import type { State } from '../state.ts'
 import type { Envelope } from './commands.ts'
 import { keepLateReply } from './late-replies.ts'

@@ -1,7 +1,7 @@
 /** Stores the messages to workflows that may be in other partitions; see messages.ts. */
-import { measureBytes } from '../../protocol/long-fields.ts'
+import { measureBytes } from '../../histories/protocol/fields.ts'
 import { callName } from '../call-ids.ts'
-import { longStateOf } from '../long-history.ts'
+import { historyStateOf } from '../../histories/core/history.ts'
 import type { State } from '../state.ts'
 import type { Envelope } from './commands.ts'
 
@@ -15,7 +15,7 @@ export function addToOutbox(state: State, envelope: Envelope): void {
   const name = callName(envelope.target.job, envelope.target.id)
   outbox.set(envelope.sequence, envelope)
   queues.set(name, (queues.get(name) ?? new Set()).add(envelope))
-  longStateOf(state).sizeBytes += measureBytes(envelope)
+  historyStateOf(state).sizeBytes += measureBytes(envelope)
   state.notify('onMessage', name)
 }
 
@@ -27,6 +27,6 @@ export function takeFromOutbox(state: State, sequence: number): Envelope | undef
   outbox.delete(sequence)
   queues.get(name)!.delete(envelope)
   if (queues.get(name)!.size === 0) queues.delete(name)
-  longStateOf(state).sizeBytes -= measureBytes(envelope)
+  historyStateOf(state).sizeBytes -= measureBytes(envelope)
   return envelope
 }

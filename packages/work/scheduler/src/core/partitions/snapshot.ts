@@ -1,7 +1,7 @@
 /** The part that version 4 of the snapshot adds for partitions. */
 import { list, struct, text, uint } from '@settee/kit/internal/fields'
 import type { FieldReader, FieldWriter } from '@settee/kit/internal/fields'
-import { longText } from '../../protocol/long-fields.ts'
+import { largeText } from '../../histories/protocol/fields.ts'
 import { adjustCount } from '../lanes.ts'
 import type { State } from '../state.ts'
 import { envelope, replyField } from './commands.ts'
@@ -19,7 +19,7 @@ const partitionField = struct({
   inboxes: list(
     struct({ from: uint, settledUpTo: uint, unsettled: list(uint), receipts: list(receipt) }),
   ),
-  lateReplies: list(struct({ name: text, at: uint, text: longText })),
+  lateReplies: list(struct({ name: text, at: uint, text: largeText })),
 })
 
 export function writePartition(writer: FieldWriter, partition: PartitionState): void {

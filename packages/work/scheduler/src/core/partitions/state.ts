@@ -1,6 +1,6 @@
 /** The part of the state that exists once the scheduler has partitions. */
 import type { StoredSignal } from '../../protocol/durable.ts'
-import type { Reply } from '../../protocol/long-history.ts'
+import type { Reply } from '../../histories/protocol/history.ts'
 import type { Envelope } from './commands.ts'
 import { emptyLayout, type Layout } from './layout.ts'
 

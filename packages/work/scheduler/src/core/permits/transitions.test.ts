@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { LongCore } from '../../../test/support/core/long.ts'
+import { HistoryCore } from '../../../test/support/core/histories.ts'
 
 function setUp() {
-  const core = new LongCore()
+  const core = new HistoryCore()
   core.launch('a')
   const run = core.start(core.find('a'))
   const claim = (isHeld: boolean, more = {}) =>

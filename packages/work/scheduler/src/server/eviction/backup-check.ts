@@ -81,7 +81,7 @@ async function listCompleteIds(state: State, rows: AsyncIterable<StoredRow>): Pr
     if (owner !== id) [id, writes, parts] = [owner, new Set(), undefined]
     writes.add(writeId)
     const job = jobs.get(jobId)
-    const ref = (job && state.stubs.get(job, id)) ?? state.firings.get(id)?.memory?.rows
+    const ref = (job && state.stubs.get(job, id)) ?? state.firings.get(id)?.history?.rows
     if (ref?.write === writeId) parts = decodeRow(headAndParts, bytes, ref)?.parts
     if (parts?.every(({ write }) => writes.has(write)) && ids.at(-1) !== id) ids.push(id)
   }
@@ -91,5 +91,5 @@ async function listCompleteIds(state: State, rows: AsyncIterable<StoredRow>): Pr
 function* listOpenWithRows({ stubs, firings }: State): Generator<OpenFiring> {
   for (const { job, pages } of stubs.tables.values())
     for (const page of pages) for (let i = 0; i < page.length; i++) yield { id: page.idAt(i), job }
-  for (const firing of firings.values()) if (firing.memory?.rows !== undefined) yield firing
+  for (const firing of firings.values()) if (firing.history?.rows !== undefined) yield firing
 }

@@ -8,133 +8,141 @@ import { never } from '../../protocol/durable.ts'
 import type { SchedulerLimits } from '../scheduler.ts'
 import { emptyCheckpoint } from '../../../test/support/core/core.ts'
 import { hourMs } from '../../../test/support/server/cluster.ts'
-import { callOf, job, LongCluster, signalOf, startOf } from '../../../test/support/server/long.ts'
+import {
+  callOf,
+  job,
+  HistoryCluster,
+  signalOf,
+  startOf,
+} from '../../../test/support/server/histories.ts'
 
 const busy = { code: 'SETTEE_JOB_BUSY' }
 const call = { describe() {} } as never
 const large = 'é'.repeat(20_000)
 
 async function start(limits: Partial<SchedulerLimits> = {}) {
-  const long = await LongCluster.start({
+  const workflows = await HistoryCluster.start({
     evictAfterMs: 500,
     maxEvicted: 1000,
     rememberedCalls: 100,
     ...limits,
   })
-  const { cluster } = long
+  const { cluster } = workflows
   return {
-    long,
+    workflows,
     cluster,
     rows: cluster.table.rows,
     idle: () => cluster.pass(1000),
-    evictedCount: () => long.scheduler.state.stubs.size,
-    incidents: () => Array.from(long.scheduler.eviction.incidents(), ({ kind }) => kind),
-    admin: () => createHandlers(long.scheduler, new JobMonitor(long.scheduler)),
+    evictedCount: () => workflows.scheduler.state.stubs.size,
+    incidents: () => Array.from(workflows.scheduler.eviction.incidents(), ({ kind }) => kind),
+    admin: () => createHandlers(workflows.scheduler, new JobMonitor(workflows.scheduler)),
     suspend: async (id: string, entries = ['e'], wakeAt = never) => {
-      await long.launch(id, `["${id}"]`)
-      await long.end(id, { entries, wakeAt, summary: `of ${id}` })
+      await workflows.launch(id, `["${id}"]`)
+      await workflows.end(id, { entries, wakeAt, summary: `of ${id}` })
     },
   }
 }
 
 describe('an idle workflow', () => {
   it('leaves memory, and comes back with every value', async () => {
-    const { long, suspend, idle } = await start()
+    const { workflows, suspend, idle } = await start()
     await suspend('a', ['e', large])
-    await long.signal('a', 'first')
-    await long.cluster.pass(0)
-    await long.end('a', { entries: ['f'], wakeAt: never })
-    const before = long.firingOf('a')
+    await workflows.signal('a', 'first')
+    await workflows.cluster.pass(0)
+    await workflows.end('a', { entries: ['f'], wakeAt: never })
+    const before = workflows.firingOf('a')
     await idle()
-    const { state, eviction, openWork, durables } = long.scheduler
-    assert.deepEqual([state.firings.size, state.long!.sizeBytes], [0, 0])
+    const { state, eviction, openWork, durables } = workflows.scheduler
+    assert.deepEqual([state.firings.size, state.histories!.sizeBytes], [0, 0])
     assert.equal(openWork.count(before.job), 1)
     const [item] = await openWork.page(before.job, { limit: 5 })
     assert.deepEqual([item!.key, item!.summary, item!.wakeAt], ['a', 'of a', never])
     assert.deepEqual(await eviction.peek(job, 'a'), before)
     assert.equal(state.stubs.size, 1, 'reading does not wake it')
-    const { rows: _, ...memory } = (await durables.find(job, 'a')).memory!
-    assert.deepEqual({ ...long.firingOf('a'), memory }, before)
-    await long.checkRecovery()
+    const { rows: _, ...history } = (await durables.find(job, 'a')).history!
+    assert.deepEqual({ ...workflows.firingOf('a'), history }, before)
+    await workflows.checkRecovery()
   })
 
   it('wakes without copying its history to the journal, and deduplicates starts and signals', async () => {
-    const { long, cluster, suspend, idle, evictedCount, rows } = await start({ rememberedCalls: 1 })
+    const { workflows, cluster, suspend, idle, evictedCount, rows } = await start({
+      rememberedCalls: 1,
+    })
     await suspend('a', [large])
     await suspend('b')
     await idle()
     const [part] = rows.keys()
     const { sizeBytes } = cluster.journal.stats()
-    assert.equal(await long.signal('a', 'pay'), true)
+    assert.equal(await workflows.signal('a', 'pay'), true)
     await cluster.pass(0)
-    assert.deepEqual(long.attempts.get('a')!.start.history!.entries, [large])
+    assert.deepEqual(workflows.attempts.get('a')!.start.history!.entries, [large])
     assert.ok(cluster.journal.stats().sizeBytes - sizeBytes < 500)
-    await long.end('a', { entries: ['f'], wakeAt: never })
+    await workflows.end('a', { entries: ['f'], wakeAt: never })
     await idle()
     await idle()
     assert.deepEqual([evictedCount(), rows.size, rows.has(part!)], [2, 3, true])
-    assert.equal(await long.signal('a', 'pay'), false)
-    assert.equal(await long.launch('b', '["other"]'), 'different')
+    assert.equal(await workflows.signal('a', 'pay'), false)
+    assert.equal(await workflows.launch('b', '["other"]'), 'different')
   })
 
   it('starts before a workflow that is launched just as its history has been loaded', async () => {
-    const { long, cluster, idle } = await start()
-    await long.launch('a')
-    await long.end('a', { entries: [large], effects: [startOf('child')], wakeAt: never })
+    const { workflows, cluster, idle } = await start()
+    await workflows.launch('a')
+    await workflows.end('a', { entries: [large], effects: [startOf('child')], wakeAt: never })
     await idle()
     const partRead = Promise.withResolvers<void>()
     let readCount = 0
     cluster.onTable = (_, when) =>
       when === 'before' && ++readCount > 1 ? partRead.promise : undefined
-    await long.end('child', { result: 'done' })
-    const isLoaded = () => long.scheduler.eviction.isLoaded(long.firingOf('a'))
+    await workflows.end('child', { result: 'done' })
+    const isLoaded = () => workflows.scheduler.eviction.isLoaded(workflows.firingOf('a'))
     assert.equal(isLoaded(), false)
     partRead.resolve()
     for (let turn = 0; turn < 1000 && !isLoaded(); turn++) await Promise.resolve()
     assert.equal(isLoaded(), true)
-    await long.launch('b')
-    assert.equal(long.firingOf('a').runs[0]!.token, long.tokenOf('a'))
-    assert.ok(long.tokenOf('a') < long.tokenOf('b'))
+    await workflows.launch('b')
+    assert.equal(workflows.firingOf('a').runs[0]!.token, workflows.tokenOf('a'))
+    assert.ok(workflows.tokenOf('a') < workflows.tokenOf('b'))
   })
 
   it('keeps a long list of signal ids out of the journal', async () => {
-    const { long, cluster, idle, evictedCount } = await start()
-    await long.launch('a')
-    await Promise.all(Array.from({ length: 600 }, (_, i) => long.signal('a', `s${i}`)))
-    await long.end('a', { entries: ['e'], wakeAt: never })
+    const { workflows, cluster, idle, evictedCount } = await start()
+    await workflows.launch('a')
+    await Promise.all(Array.from({ length: 600 }, (_, i) => workflows.signal('a', `s${i}`)))
+    await workflows.end('a', { entries: ['e'], wakeAt: never })
     await idle()
-    await long.checkRecovery()
+    await workflows.checkRecovery()
     assert.equal(evictedCount(), 1)
     const { sizeBytes } = cluster.journal.stats()
-    assert.equal(await long.signal('a', 's7'), false)
+    assert.equal(await workflows.signal('a', 's7'), false)
     assert.ok(cluster.journal.stats().sizeBytes - sizeBytes < 500)
-    assert.equal(long.scheduler.state.sizeBytes, 0)
+    assert.equal(workflows.scheduler.state.sizeBytes, 0)
   })
 
   it('gets replies and signals that arrive while the table is away', async () => {
-    const { long, cluster, idle, incidents } = await start()
-    await long.launch('parent')
-    await long.end('parent', { effects: [startOf('child')], wakeAt: never })
+    const { workflows, cluster, idle, incidents } = await start()
+    await workflows.launch('parent')
+    await workflows.end('parent', { effects: [startOf('child')], wakeAt: never })
     await idle()
     cluster.onTable = () => Promise.reject(jobError('SETTEE_JOB_UNREACHABLE', 'it is away'))
-    await long.append('child', { effects: [signalOf('x', 'parent'), signalOf('x', 'parent')] })
-    await long.end('child', { result: 'done' })
-    await assert.rejects(long.signal('parent', 'late'), busy)
+    await workflows.append('child', { effects: [signalOf('x', 'parent'), signalOf('x', 'parent')] })
+    await workflows.end('child', { result: 'done' })
+    await assert.rejects(workflows.signal('parent', 'late'), busy)
     assert.deepEqual(incidents(), ['table'])
-    assert.equal(await long.launch('other'), 'stored')
-    await long.checkRecovery()
+    assert.equal(await workflows.launch('other'), 'stored')
+    await workflows.checkRecovery()
     cluster.onTable = undefined
     await cluster.pass(1500)
-    assert.deepEqual(long.signalsOf('parent'), ['x', 'child ended done'])
+    assert.deepEqual(workflows.signalsOf('parent'), ['x', 'child ended done'])
     assert.deepEqual(incidents(), [])
   })
 
   it('ends the incident of the table when that is back, although nothing needs it', async () => {
-    const { long, cluster, suspend, idle, incidents } = await start()
+    const { workflows, cluster, suspend, idle, incidents } = await start()
     await suspend('a')
     await idle()
     cluster.onTable = () => Promise.reject(new Error('it is away'))
-    await assert.rejects(long.scheduler.eviction.peek(job, 'a'), busy)
+    await assert.rejects(workflows.scheduler.eviction.peek(job, 'a'), busy)
     await idle()
     assert.deepEqual(incidents(), ['table'])
     cluster.onTable = undefined
@@ -147,26 +155,26 @@ describe('an idle workflow', () => {
     ['damaged', 0],
   ] as const) {
     it(`is an incident while its ${index ? 'head' : 'part'} is ${problem}, and heals`, async () => {
-      const { long, cluster, suspend, idle, rows, incidents } = await start()
-      await suspend('a', [large], long.scheduler.now + hourMs)
-      await suspend('b', ['e'], long.scheduler.now + hourMs)
+      const { workflows, cluster, suspend, idle, rows, incidents } = await start()
+      await suspend('a', [large], workflows.scheduler.now + hourMs)
+      await suspend('b', ['e'], workflows.scheduler.now + hourMs)
       await idle()
       const [name, row] = [...rows][index]!
       if (problem === 'missing') rows.delete(name)
       else rows.set(name, { ...row, content: 'damaged' })
-      long.attempts.clear()
+      workflows.attempts.clear()
       await cluster.jump(hourMs)
-      assert.deepEqual([...long.attempts.keys(), ...incidents()], ['b', `${problem}Row`])
-      await assert.rejects(long.signal('a', 'pay'), busy)
+      assert.deepEqual([...workflows.attempts.keys(), ...incidents()], ['b', `${problem}Row`])
+      await assert.rejects(workflows.signal('a', 'pay'), busy)
       rows.set(name, row)
       await cluster.pass(3000)
-      assert.deepEqual(long.attempts.get('a')!.start.history!.entries, [large])
+      assert.deepEqual(workflows.attempts.get('a')!.start.history!.entries, [large])
       assert.deepEqual(incidents(), [])
     })
   }
 
   it('can be given up if its row is lost, and only then', async () => {
-    const { long, suspend, idle, rows, incidents, admin } = await start()
+    const { workflows, suspend, idle, rows, incidents, admin } = await start()
     await suspend('a')
     await suspend('b')
     await idle()
@@ -175,70 +183,74 @@ describe('an idle workflow', () => {
       admin().cancel({ job, firing, dead: false, all: false }, call)
     await assert.rejects(cancel(2), { code: 'SETTEE_JOB_REFUSED' })
     assert.deepEqual(await cancel(1), { count: 1 })
-    assert.deepEqual([long.scheduler.state.stubs.size, incidents()], [0, []])
-    await long.checkRecovery()
+    assert.deepEqual([workflows.scheduler.state.stubs.size, incidents()], [0, []])
+    await workflows.checkRecovery()
   })
 
   it('recognises a repeated start of an ended saga whose row is lost', async () => {
-    const { long, cluster, idle, rows, evictedCount } = await start()
+    const { workflows, cluster, idle, rows, evictedCount } = await start()
     const saga = 'saga:pay@1'
     const handler = (run: Run<unknown>): void => {
       const attempt = HandledRun.attemptOf(run)
-      const { entries, signals } = attempt.start.memory!
+      const { entries, signals } = attempt.start.sagaHistory!
       const wakeAt = signals.length === 0 ? never : 0
       const added = { from: entries.length, entries: ['e'], seen: signals.length, wakeAt }
       attempt.checkpoint = { ...emptyCheckpoint, ...added }
     }
     await cluster.addWorker('bob', { [saga]: [{}, handler] })
-    const enqueue = (input: string) => long.scheduler.receipts.enqueue(callOf('a', input, saga))
+    const enqueue = (input: string) =>
+      workflows.scheduler.receipts.enqueue(callOf('a', input, saga))
     await enqueue('["a"]')
     await idle()
     assert.equal(evictedCount(), 1)
-    await long.scheduler.durables.signal({ job: saga, id: 'a', signalId: 'go', text: 'go' })
+    await workflows.scheduler.durables.signal({ job: saga, id: 'a', signalId: 'go', text: 'go' })
     await cluster.pass(0)
     rows.clear()
     await cluster.restart()
-    assert.equal(long.firingOf('a', saga).phase, 'succeeded')
+    assert.equal(workflows.firingOf('a', saga).phase, 'succeeded')
     assert.deepEqual([await enqueue('["a"]'), await enqueue('["ab"]')], ['duplicate', 'different'])
   })
 
   it('is loaded back into the journal when eviction is turned off', async () => {
-    const { long, cluster, suspend, idle, rows } = await start()
+    const { workflows, cluster, suspend, idle, rows } = await start()
     const entries = Array.from({ length: 30 }, (_, i) => i + large)
     await suspend('a', entries)
     await idle()
-    Object.assign(long.scheduler.limits, { evictAfterMs: 0 })
+    Object.assign(workflows.scheduler.limits, { evictAfterMs: 0 })
     await cluster.pass(2500)
     assert.equal(rows.size, 0)
-    await long.checkRecovery()
-    const history = await long.scheduler.durables.readHistory(long.firingOf('a'))
+    await workflows.checkRecovery()
+    const history = await workflows.scheduler.durables.readHistory(workflows.firingOf('a'))
     assert.deepEqual(history, { payload: '["a"]', entries, signals: [] })
   })
 
   it('is not evicted with parts that were removed while its row was written', async () => {
-    const { long, cluster, suspend, idle, evictedCount } = await start()
+    const { workflows, cluster, suspend, idle, evictedCount } = await start()
     await suspend('a', [large])
     await idle()
-    await long.signal('a', 'pay')
+    await workflows.signal('a', 'pay')
     await cluster.pass(0)
-    await long.end('a', { entries: ['f'], wakeAt: never })
+    await workflows.end('a', { entries: ['f'], wakeAt: never })
     const { promise, resolve } = Promise.withResolvers<void>()
     cluster.onTable = (operation) => (operation === 'put' ? promise : undefined)
     await idle()
-    Object.assign(long.scheduler.limits, { evictAfterMs: 0 })
+    Object.assign(workflows.scheduler.limits, { evictAfterMs: 0 })
     await cluster.pass(2000)
-    Object.assign(long.scheduler.limits, { evictAfterMs: 500 })
+    Object.assign(workflows.scheduler.limits, { evictAfterMs: 500 })
     resolve()
     await cluster.pass(2000)
     assert.equal(evictedCount(), 1)
-    assert.deepEqual((await long.scheduler.eviction.peek(job, 'a'))!.memory!.entries, [large, 'f'])
+    assert.deepEqual((await workflows.scheduler.eviction.peek(job, 'a'))!.history!.entries, [
+      large,
+      'f',
+    ])
   })
 })
 
 describe('eviction', () => {
   it('leaves short work alone', async () => {
-    const { long, suspend, idle, rows, evictedCount } = await start()
-    await suspend('short', ['e'], long.scheduler.now + 3000)
+    const { workflows, suspend, idle, rows, evictedCount } = await start()
+    await suspend('short', ['e'], workflows.scheduler.now + 3000)
     await suspend('a')
     await idle()
     assert.deepEqual([evictedCount(), rows.size], [1, 1])
@@ -246,23 +258,23 @@ describe('eviction', () => {
 
   it('starts early when memory fills, and names its limit', async () => {
     const limits = { evictAfterMs: hourMs, maxOpen: 16, maxEvicted: 2 }
-    const { long, suspend, idle, evictedCount } = await start(limits)
+    const { workflows, suspend, idle, evictedCount } = await start(limits)
     for (const id of 'abcd') await suspend(id)
     await idle()
     assert.equal(evictedCount(), 2)
     for (const id of 'ef') await suspend(id)
-    await assert.rejects(long.launch('g'), /--job\.max-evicted/)
+    await assert.rejects(workflows.launch('g'), /--job\.max-evicted/)
   })
 
   it('wakes only some of the due firings while they wait for a worker', async () => {
-    const { cluster, long, idle, evictedCount } = await start({
+    const { cluster, workflows, idle, evictedCount } = await start({
       evictionTuning: { maxWokenCount: 20 },
     })
     const ids = Array.from({ length: 300 }, (_, i) => `m${i}`)
     await Promise.all(ids.map((id) => cluster.call('mail', { id, delayMs: hourMs })))
     await idle()
     await cluster.jump(hourMs)
-    assert.deepEqual([long.scheduler.state.firings.size, evictedCount()], [20, 280])
+    assert.deepEqual([workflows.scheduler.state.firings.size, evictedCount()], [20, 280])
     const sent: string[] = []
     await cluster.addWorker('bob', {
       mail: [{}, (run) => void sent.push(run.idempotencyKey.split('/')[1]!)],
@@ -272,8 +284,8 @@ describe('eviction', () => {
   })
 
   it('keeps the pages, receipts and actions of a delayed job true', async () => {
-    const { cluster, long, idle, admin, rows, evictedCount } = await start()
-    const at = long.scheduler.now + hourMs
+    const { cluster, workflows, idle, admin, rows, evictedCount } = await start()
+    const at = workflows.scheduler.now + hourMs
     for (const id of 'abcd') await cluster.call('mail', { id, payload: `"${id}"`, at })
     await idle()
     assert.equal(evictedCount(), 4)
@@ -282,7 +294,7 @@ describe('eviction', () => {
     assert.equal((await admin().show({ job: 'mail', spanMs: 0 }, call)).openCount, 4)
     const detail = await admin().firing({ job: 'mail', firing: 2 }, call)
     assert.deepEqual([detail.payload, detail.isOpen], ['"b"', true])
-    const { receipts, catalog } = long.scheduler
+    const { receipts, catalog } = workflows.scheduler
     assert.equal(await receipts.enqueue({ ...callOf('a', '"x"', 'mail'), at }), 'different')
     assert.deepEqual(await admin().promote({ job: 'mail', firing: 2 }, call), { count: 1 })
     await assert.rejects(catalog.remove('mail'), { code: 'SETTEE_JOB_CONFLICT' })

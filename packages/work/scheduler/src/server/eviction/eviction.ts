@@ -111,7 +111,7 @@ export class Eviction {
   /** Call this when a firing was deferred or woken, has died or has ended. */
   note(firing: Firing): void {
     if (this.#hasStore) this.#evictor.note(firing)
-    if (firing.memory?.rows === undefined || this.#host.state.firings.has(firing.id)) return
+    if (firing.history?.rows === undefined || this.#host.state.firings.has(firing.id)) return
     this.#failures.rows.delete(firing.id)
     this.#collector.noteEnded(firing)
     if (!this.isLoaded(firing)) this.#waker.schedule(firing)
@@ -152,7 +152,7 @@ export class Eviction {
 
   /** Like {@link load}, if a signal from this index on is a placeholder. */
   loadSignals(firing: Firing, index: number): Promise<void> | undefined {
-    const isNeeded = index < (firing.memory?.rows?.signalCount ?? 0) && !this.isLoaded(firing)
+    const isNeeded = index < (firing.history?.rows?.signalCount ?? 0) && !this.isLoaded(firing)
     return isNeeded ? this.load(firing) : undefined
   }
 
@@ -289,9 +289,9 @@ export class Eviction {
     if (typeof history === 'string') throw this.#failures.add(stub, row.head.key, history)
     const firing = rebuildFiring(this.#host.state, stub, row.head)
     firing.payload = history.payload
-    if (firing.memory === undefined) return firing
+    if (firing.history === undefined) return firing
     fillHistory(firing, history)
-    delete firing.memory.rows
+    delete firing.history.rows
     return firing
   }
 }

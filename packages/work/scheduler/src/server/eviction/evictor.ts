@@ -137,12 +137,12 @@ export class Evictor {
   /** Takes the firing as it is now, and adds its new rows to those that wait to be written. */
   async #write(firing: Firing, idleness: Idleness): Promise<Draft> {
     const { reader, tuning } = this.#ports
-    const { entries = [], signals = [], rows } = firing.memory ?? {}
+    const { entries = [], signals = [], rows } = firing.history ?? {}
     const whole = { payload: firing.payload, entries: [...entries], signals: [...signals] }
     const head = headOf(firing)
     const expected = { firing: firing.id, dueAt: dueAtOf(firing), previousWrite: rows?.write ?? 0 }
     // The command `wake` carries the payload of a plain job, so its head row must have it.
-    const inlineLength = firing.memory === undefined ? Infinity : tuning.inlineLength
+    const inlineLength = firing.history === undefined ? Infinity : tuning.inlineLength
     const storedParts = reader.partsOf(firing)
     const { kept: parts, spans } = planParts(whole, storedParts, inlineLength, tuning.partLength)
     const replaced = [...storedParts.slice(parts.length), ...(rows ? [rows] : [])]

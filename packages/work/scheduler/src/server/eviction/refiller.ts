@@ -39,7 +39,7 @@ export class Refiller {
         const writes: Promise<unknown>[] = []
         for (let room = maxBatchLength; room > 0 && queue.length > 0;) {
           const firing = queue.pop()!
-          if (firing.memory!.rows === undefined) continue
+          if (firing.history!.rows === undefined) continue
           const { content, length } = planRefill(firing)
           room -= length
           writes.push(this.#refill(firing, content).then((isLeft) => isLeft && queue.push(firing)))
@@ -55,7 +55,7 @@ export class Refiller {
   /** Returns whether more is left to copy. */
   async #refill(firing: Firing, content: Content<'refill'>): Promise<boolean> {
     const { host, reader, collector } = this.#ports
-    const refs = [firing.memory!.rows!, ...reader.partsOf(firing)]
+    const refs = [firing.history!.rows!, ...reader.partsOf(firing)]
     if ((await host.writer.submit('refill', content)) === 0) return false
     if (content.payload !== undefined) collector.drop(firing, refs)
     return content.payload === undefined
@@ -63,7 +63,7 @@ export class Refiller {
 }
 
 function planRefill(firing: Firing): { content: Content<'refill'>; length: number } {
-  const { entries, signals, rows } = firing.memory!
+  const { entries, signals, rows } = firing.history!
   const { write, entryCount: entryEnd, signalCount: signalEnd } = rows!
   let length = 0
   const fits = (text: string): boolean => {

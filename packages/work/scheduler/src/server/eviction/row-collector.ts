@@ -67,7 +67,7 @@ export class RowCollector {
 
   /** The rows of an ended firing are removed when neither the state nor an archive needs them. */
   noteEnded(firing: Firing): void {
-    const rows = firing.memory?.rows
+    const rows = firing.history?.rows
     if (rows === undefined) return
     const refs = [rows, ...this.#ports.reader.partsOf(firing)]
     if (!this.#ports.reader.isLoaded(firing)) this.#scanSoon()
@@ -122,7 +122,7 @@ export class RowCollector {
   #indexEnded(): Map<number, Firing> {
     const firings = new Map<number, Firing>()
     for (const firing of this.#ports.listEnded())
-      if (firing.memory?.rows !== undefined) firings.set(firing.id, firing)
+      if (firing.history?.rows !== undefined) firings.set(firing.id, firing)
     return firings
   }
 
@@ -151,7 +151,7 @@ export class RowCollector {
       if (this.#writing.has(id)) this.#undecided.push(...ownKeys)
       if (this.#writing.has(id) || this.#unconfirmed.has(id)) continue
       const [job, firing] = [jobs.get(jobId), state.firings.get(id) ?? ended.get(id)]
-      const ref = firing?.job.id === jobId ? firing.memory?.rows : job && state.stubs.get(job, id)
+      const ref = firing?.job.id === jobId ? firing.history?.rows : job && state.stubs.get(job, id)
       const others = ownKeys.filter(({ writeId }) => writeId !== ref?.write)
       if (ref === undefined) this.#addUnused(others)
       else if (others.length > 0) checks.push(this.#checkParts(ref, others))

@@ -50,13 +50,13 @@ export class RowReader {
     void this.#readBatch([request])
   }
 
-  isLoaded({ memory }: Firing): boolean {
-    return memory?.rows === undefined || this.#loadedParts.has(memory.rows)
+  isLoaded({ history }: Firing): boolean {
+    return history?.rows === undefined || this.#loadedParts.has(history.rows)
   }
 
   /** Empty unless the firing is loaded. */
-  partsOf({ memory }: Firing): readonly Part[] {
-    return (memory?.rows && this.#loadedParts.get(memory.rows)) ?? []
+  partsOf({ history }: Firing): readonly Part[] {
+    return (history?.rows && this.#loadedParts.get(history.rows)) ?? []
   }
 
   /** Throws SETTEE_JOB_BUSY if the table cannot be read, like the other methods. */
@@ -79,7 +79,7 @@ export class RowReader {
    */
   load(firing: Firing, row?: HeadRow): Promise<RowProblem | undefined> {
     if (this.isLoaded(firing)) return Promise.resolve(undefined)
-    const rows = firing.memory!.rows!
+    const rows = firing.history!.rows!
     if (row?.parts.length === 0) return Promise.resolve(this.#fill(firing, rows, row, row.rest))
     if (!this.#loads.has(rows)) {
       const load = this.#load(firing, rows, row).finally(() => this.#loads.delete(rows))
@@ -97,7 +97,7 @@ export class RowReader {
 
   /** The firing may have been erased while its rows were read. */
   #fill(firing: Firing, rows: StoredRows, { parts }: HeadRow, history: Segment): undefined {
-    if (firing.memory!.rows === rows) fillHistory(firing, history)
+    if (firing.history!.rows === rows) fillHistory(firing, history)
     this.#loadedParts.set(rows, parts)
     this.#onLoaded(firing)
   }

@@ -172,8 +172,8 @@ export class StubTimers {
   async #wake(stub: Stub, row: HeadRow): Promise<void> {
     const due = this.#due.get(stub.job)!
     if (due.wokenLength >= maxWokenLength) return
-    const { payloadLength, memory } = row.head
-    const length = payloadLength + (memory?.entriesLength ?? 0) + (memory?.signalsLength ?? 0)
+    const { payloadLength, history } = row.head
+    const length = payloadLength + (history?.entriesLength ?? 0) + (history?.signalsLength ?? 0)
     due.wokenLength += length - (due.woken.get(stub.id) ?? 0)
     due.woken.set(stub.id, length)
     await this.#ports.waker.wake(stub, '', row)

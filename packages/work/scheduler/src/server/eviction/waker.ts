@@ -94,13 +94,13 @@ export class Waker {
     const { job, id, write } = stub
     const row = known ?? (await this.readHead(stub, key))
     if (row === undefined) return
-    const payload = row.head.memory === undefined ? row.rest.payload : ''
+    const payload = row.head.history === undefined ? row.rest.payload : ''
     const content = { job: job.name, firing: id, write, head: row.head, payload }
     if ((await host.writer.submit('wake', content)) === 0) return
     onWoken()
     if (row.parts.length === 0) failures.rows.delete(id)
     // The command has the payload of an ordinary job.
-    if (row.head.memory === undefined) collector.drop(stub, [stub])
+    if (row.head.history === undefined) collector.drop(stub, [stub])
     const firing = host.state.firings.get(id)
     if (firing === undefined) return
     // The parts need not delay the caller, which may only want to store a signal.

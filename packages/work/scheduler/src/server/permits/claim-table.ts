@@ -5,7 +5,7 @@
 import type { ClaimUpdate } from '../../core/permits/arbiter.ts'
 import type { ClaimPhase } from '../../core/permits/limit-queue.ts'
 import type { Job } from '../../core/state.ts'
-import { hasLongHistory } from '../../protocol/job-name.ts'
+import { isWorkflowJob } from '../../protocol/job-name.ts'
 import type { Limit } from '../../protocol/limit.ts'
 import type { PermitHost } from './ports.ts'
 
@@ -100,7 +100,7 @@ export class ClaimTable {
     // The dispatcher makes no claim for a paused run.
     const isStalled = (job: Job): boolean =>
       isWarming ||
-      (job.isPaused && hasLongHistory(job.name)) ||
+      (job.isPaused && isWorkflowJob(job.name)) ||
       roster.workersOf(job).length === 0 ||
       this.#keptOffers.has(job) ||
       (this.#restingUntilMs.get(job) ?? 0) > steadyMs

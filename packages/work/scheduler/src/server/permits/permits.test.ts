@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { TestCluster } from '../../../test/support/server/cluster.ts'
-import { LongCluster } from '../../../test/support/server/long.ts'
+import { HistoryCluster } from '../../../test/support/server/histories.ts'
 import { findId, PartitionedCluster } from '../../../test/support/server/partitioned.ts'
 import { listLimits } from '../../admin/limit-views.ts'
 import { delayCauseOf } from '../../admin/status.ts'
@@ -15,20 +15,20 @@ const limit = defineLimit('bank', { concurrency: 1 })
 const claims = [{ tag: 'pay', limit, key: 'ada' }]
 const viewOf = ({ scheduler }: TestCluster) => listLimits(scheduler.permits.owner!, 10)
 
-async function claim(long: LongCluster, id: string, more: object = {}, rights = allRights) {
-  const request = { token: long.tokenOf(id), sequence: 1, claims, ...more }
-  return long.scheduler.permits.steps.claim('ann', request, rights)
+async function claim(workflows: HistoryCluster, id: string, more: object = {}, rights = allRights) {
+  const request = { token: workflows.tokenOf(id), sequence: 1, claims, ...more }
+  return workflows.scheduler.permits.steps.claim('ann', request, rights)
 }
 
 /** The workflow `holder` has the permit, and `waiter` is suspended in the queue. */
-async function startQueue(limits: Parameters<typeof LongCluster.start>[0] = {}) {
-  const long = await LongCluster.start(limits)
+async function startQueue(limits: Parameters<typeof HistoryCluster.start>[0] = {}) {
+  const workflows = await HistoryCluster.start(limits)
   for (const id of ['holder', 'waiter']) {
-    await long.launch(id)
-    assert.deepEqual((await claim(long, id))!.granted, id === 'holder' ? ['pay'] : [])
+    await workflows.launch(id)
+    assert.deepEqual((await claim(workflows, id))!.granted, id === 'holder' ? ['pay'] : [])
   }
-  await long.end('waiter', { wakeAt: never })
-  return long
+  await workflows.end('waiter', { wakeAt: never })
+  return workflows
 }
 
 /** A handler whose runs last until the test calls their function in `ends`. */
@@ -38,16 +38,19 @@ function createRuns() {
 }
 
 it('a permit and the claim of an evicted workflow survive a restart and a snapshot', async () => {
-  const long = await startQueue({ evictAfterMs: 500, maxEvicted: 10 })
-  await long.cluster.pass(2000)
-  await long.checkRecovery()
-  assert.equal(long.scheduler.state.stubs.size, 1)
-  assert.match(renderLimits(viewOf(long.cluster)), /bank +1 of 1 +1 .*ada/)
-  await long.end('holder')
-  await long.cluster.pass(250)
-  assert.deepEqual((await claim(long, 'waiter'))!.granted, ['pay'])
-  await long.end('waiter')
-  assert.deepEqual([long.scheduler.permits.size, long.scheduler.state.claims.size], [0, 0])
+  const workflows = await startQueue({ evictAfterMs: 500, maxEvicted: 10 })
+  await workflows.cluster.pass(2000)
+  await workflows.checkRecovery()
+  assert.equal(workflows.scheduler.state.stubs.size, 1)
+  assert.match(renderLimits(viewOf(workflows.cluster)), /bank +1 of 1 +1 .*ada/)
+  await workflows.end('holder')
+  await workflows.cluster.pass(250)
+  assert.deepEqual((await claim(workflows, 'waiter'))!.granted, ['pay'])
+  await workflows.end('waiter')
+  assert.deepEqual(
+    [workflows.scheduler.permits.size, workflows.scheduler.state.claims.size],
+    [0, 0],
+  )
 })
 
 it('a permit ends when its worker is declared dead, and not before', async () => {
@@ -64,46 +67,49 @@ it('a permit ends when its worker is declared dead, and not before', async () =>
 })
 
 it('a termination ends a claim at once, and a permit with its attempt', async () => {
-  const long = await startQueue()
-  for (const id of ['waiter', 'holder']) await long.terminate(id)
-  assert.equal(long.scheduler.permits.size, 1)
-  await long.end('holder')
-  assert.deepEqual([long.scheduler.permits.size, long.scheduler.state.claims.size], [0, 0])
+  const workflows = await startQueue()
+  for (const id of ['waiter', 'holder']) await workflows.terminate(id)
+  assert.equal(workflows.scheduler.permits.size, 1)
+  await workflows.end('holder')
+  assert.deepEqual(
+    [workflows.scheduler.permits.size, workflows.scheduler.state.claims.size],
+    [0, 0],
+  )
 })
 
 it('a new generation inherits no permit', async () => {
-  const long = await startQueue()
-  await long.end('holder', {
+  const workflows = await startQueue()
+  await workflows.end('holder', {
     effects: [{ kind: 'continue', job: 'workflow:order@1', payload: '[]', unread: [] }],
   })
-  assert.deepEqual((await claim(long, 'holder'))!.granted, [])
-  assert.deepEqual((await claim(long, 'waiter'))!.granted, ['pay'])
+  assert.deepEqual((await claim(workflows, 'holder'))!.granted, [])
+  assert.deepEqual((await claim(workflows, 'waiter'))!.granted, ['pay'])
 })
 
 it('an offer that a running workflow does not take goes to the next', async () => {
-  const long = await startQueue()
-  await long.end('holder')
-  await long.launch('third')
-  assert.deepEqual((await claim(long, 'third'))!.granted, [])
-  await long.cluster.pass(5500)
-  assert.deepEqual((await claim(long, 'third'))!.granted, ['pay'])
-  assert.deepEqual((await claim(long, 'waiter'))!.granted, [])
+  const workflows = await startQueue()
+  await workflows.end('holder')
+  await workflows.launch('third')
+  assert.deepEqual((await claim(workflows, 'third'))!.granted, [])
+  await workflows.cluster.pass(5500)
+  assert.deepEqual((await claim(workflows, 'third'))!.granted, ['pay'])
+  assert.deepEqual((await claim(workflows, 'waiter'))!.granted, [])
 })
 
 it('a delayed request does not end a later permit', async () => {
-  const long = await startQueue()
-  await assert.rejects(claim(long, 'holder', { sequence: 0, claims: [] }), {
+  const workflows = await startQueue()
+  await assert.rejects(claim(workflows, 'holder', { sequence: 0, claims: [] }), {
     code: 'SETTEE_JOB_CONFLICT',
   })
-  assert.equal(long.scheduler.permits.size, 2)
+  assert.equal(workflows.scheduler.permits.size, 2)
 })
 
 it('a limit needs the right to run limit:NAME', async () => {
   const rights: JobRights = (action, name) =>
     action === 'run' && name === 'limit:bank' ? new Error('denied') : undefined
-  const long = await LongCluster.start()
-  await long.launch('a')
-  assert.deepEqual(await claim(long, 'a', {}, rights), {
+  const workflows = await HistoryCluster.start()
+  await workflows.launch('a')
+  assert.deepEqual(await claim(workflows, 'a', {}, rights), {
     granted: [],
     refusal: { tag: 'pay', message: 'denied' },
   })

@@ -1,5 +1,5 @@
 /** The scheduler's side of protocol/permits.ts. */
-import { isLong } from '../../core/long-history.ts'
+import { isWorkflow } from '../../histories/core/history.ts'
 import { findLeaseToken } from '../../core/permits/transitions.ts'
 import type { JobRights } from '../../core/roster.ts'
 import type { Firing, Job } from '../../core/state.ts'
@@ -102,7 +102,7 @@ export class StepPermits {
 
   #findFiring(worker: string, token: number): Firing | undefined {
     const run = this.#host.roster.members.get(worker)?.runs.get(token)
-    return run?.token === token && isLong(run.firing) ? run.firing : undefined
+    return run?.token === token && isWorkflow(run.firing) ? run.firing : undefined
   }
 
   #workflowOf(job: Job, firing: number): Workflow {

@@ -1,7 +1,7 @@
 /** Erases the ended firing of the long scenario. */
 import { applyRecord } from '../../../src/core/apply.ts'
 import type { JournalRecord } from '../../../src/core/commands.ts'
-import { liveLong } from './long.ts'
+import { liveWithWorkflows } from './histories.ts'
 
 export function eraseRecord(name: string, firing: number): JournalRecord {
   const remains = { entries: ['e'], signals: [{ at: 5, text: 's' }], summary: 'm', result: 'r' }
@@ -10,7 +10,7 @@ export function eraseRecord(name: string, firing: number): JournalRecord {
 }
 
 export function liveErased() {
-  const { state } = liveLong()
+  const { state } = liveWithWorkflows()
   const record = eraseRecord('workflow:w@/b', 4)
   applyRecord(state, record)
   return { state, records: [record] }

@@ -7,8 +7,8 @@ const job = 'workflow:w@1'
 // prettier-ignore
 export const evictedHead: Head = {
   cause: 'call', key: 'a', scheduledAt: 9000, priority: 2, trace: 't', payloadLength: 3, entryCount: 2, signalCount: 1,
-  memory: { signalIds: [77], entriesLength: 4, signalsLength: 101, seen: 1, wakeAt: 8000 },
-  long: {
+  history: { signalIds: [77], entriesLength: 4, signalsLength: 101, seen: 1, wakeAt: 8000 },
+  workflow: {
     summary: 'sum', result: '', generation: 1, parent: { job, id: 'p' }, replyTag: 'r', inputHash: 5, sizeBytes: 160,
     lastFrom: 1, lastEffectCount: 0,
   },
