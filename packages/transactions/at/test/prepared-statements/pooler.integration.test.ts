@@ -22,6 +22,28 @@ const schema =
   'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0), (3, 0)'
 const update = 'UPDATE t SET v = v + $1 WHERE id = $2'
 
+/**
+ * Returns the names of the prepared statements in both of the pooler's sessions. Two open
+ * transactions occupy one each, so this also waits until the pooler has logged in twice.
+ */
+async function listPrepared(url: string): Promise<string[]> {
+  const clients = [new pg.Client(url), new pg.Client(url)]
+  try {
+    const names: string[] = []
+    for (const client of clients) {
+      await client.connect()
+      await client.query('BEGIN')
+      const { rows } = await client.query('SELECT name FROM pg_prepared_statements')
+      names.push(...rows.map(({ name }) => name))
+    }
+    // The pooler would close a session whose client leaves within a transaction.
+    for (const client of clients) await client.query('COMMIT')
+    return names
+  } finally {
+    await Promise.all(clients.map((client) => client.end()))
+  }
+}
+
 /** [the option, PgBouncer's max_prepared_statements] */
 const cases = [
   ['auto', 0],
@@ -36,6 +58,7 @@ for (const driver of drivers) {
       const limit = `max_prepared_statements = ${max}`
       const settings = `pool_mode = transaction\ndefault_pool_size = 2\nserver_round_robin = 1\n${limit}`
       const url = await startPooler(t, urlOf(address), settings)
+      assert.deepEqual(await listPrepared(url), [])
       const service = openService(t, driver, url, { max: 3, preparedStatements })
       const add = (amount: number) =>
         Promise.all(
@@ -53,9 +76,7 @@ for (const driver of drivers) {
           }),
         )
       await add(1)
-      const names = await service.transaction((query) =>
-        query('SELECT name FROM pg_prepared_statements'),
-      )
+      const names = await listPrepared(url)
       if (preparedStatements === 'auto') assert.deepEqual(names, [])
       if (max > 0) assert.notDeepEqual(names, [])
       await plain.query('ALTER TABLE t ALTER v TYPE bigint')
