@@ -32,7 +32,6 @@ export const serverMessagesInChinese = {
   'timeline.archiveIncomplete': '未能完整搜索归档',
   'incident.chainBroken':
     '变更记录在第 {link} 环被改动过。请与备份比对，查明谁能写入日志，再运行 settee acknowledge-break {mark}',
-  'incident.partitionGrowth': '集群无法扩展到 {count} 个分区：“{problem}”',
   'incident.partitionLeaderless':
     '分区 {partition} 没有主节点，其中的任务都在等待；请检查其数据库和节点的日志',
   'incident.partitionUnusable': '有节点无法运行分区 {partition}：“{problem}”',

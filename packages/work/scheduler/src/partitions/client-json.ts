@@ -12,6 +12,26 @@ const ownNames: ReadonlyMap<string, string> = new Map(
   Array.from(wireNames, ([own, wire]) => [wire, own]),
 )
 
+/** A call of the service `client`. It is translated only if it is sent to another node. */
+export class ClientCall {
+  readonly name = 'client'
+  readonly request: unknown
+  #isSent = false
+
+  constructor(request: unknown) {
+    this.request = request
+  }
+
+  toJSON(): object {
+    this.#isSent = true
+    return { name: this.name, request: encodeClientJson(this.request) }
+  }
+
+  readResponse(response: unknown): unknown {
+    return this.#isSent ? decodeClientJson(response) : response
+  }
+}
+
 export function encodeClientJson(value: unknown): unknown {
   return mapObjects(value, (fields) => withWorkerFlags(renameFields(fields, wireNames)))
 }

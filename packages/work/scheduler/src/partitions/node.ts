@@ -24,7 +24,7 @@ import { clientExchanges, createClientListener } from '../server/listener.ts'
 import type { PartitionPeers } from '../server/partition-peers.ts'
 import type { PartitionProvider } from '../server/partitioning.ts'
 import type { Scheduler } from '../server/scheduler.ts'
-import { decodeClientJson, encodeClientJson } from './client-json.ts'
+import { ClientCall, decodeClientJson, encodeClientJson } from './client-json.ts'
 import { ClientSession } from './client-session.ts'
 import { PartitionIncidents } from './incidents.ts'
 import type { MeasurementRelay } from './measurement-relay.ts'
@@ -189,8 +189,8 @@ export class PartitionNode {
     try {
       if (name !== 'client')
         return await this.host.call(partition, { name, request } satisfies ServiceCall)
-      const forwarded: ServiceCall = { name, request: encodeClientJson(request) }
-      return decodeClientJson(await this.host.call(partition, forwarded))
+      const call = new ClientCall(request)
+      return call.readResponse(await this.host.call(partition, call))
     } catch (cause) {
       if (isSetteeError(cause, 'SETTEE_CLUSTER_NODE_AWAY'))
         throw jobError('SETTEE_JOB_BUSY', cause.message, { cause })
@@ -241,12 +241,13 @@ export class PartitionNode {
     }
   }
 
-  #serve(index: number, { name, request }: ServiceCall): unknown {
+  #serve(index: number, call: ServiceCall): unknown {
+    const { name, request } = call
     const led = this.led.get(index)
     if (led === undefined)
       throw jobError('SETTEE_JOB_BUSY', `partition ${index} is changing its leader`)
     const { services } = led
-    if (name === 'client')
+    if (name === 'client' && !(call instanceof ClientCall))
       return Promise.resolve(services.client(decodeClientJson(request) as never)).then(
         encodeClientJson,
       )
