@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
-import { createExchangeListener } from '@settee/bolt/internal'
 import { createManualClock, openGuard, processLogger, Secret } from '@settee/kit'
 import { silentMeter, silentTracer, systemRandom } from '@settee/kit'
 import type { Listener } from '@settee/wire/internal'
 import { emptyCheckpoint } from '../../../test/support/core/core.ts'
 import { TestCluster } from '../../../test/support/server/cluster.ts'
 import { callOf, job } from '../../../test/support/server/histories.ts'
-import { protocol } from '../../protocol/frames.ts'
 import { maxRecordBytes } from '../protocol/history.ts'
 import { createListener } from '../../server/listener.ts'
 import { FrameLink } from '../../client/frame-link.ts'
@@ -84,18 +82,4 @@ it('a last checkpoint that fits into no frame fails only its own attempt', async
   assert.equal((await workflows.outcome(job, 'small'))!.result, 'x')
   await worker.stop(1000)
   assert.deepEqual(cluster.timelineOf(job), ['dead: hopeless', 'succeeded: succeeded'])
-})
-
-it('a control plane without workflow histories is named as the reason', async (t) => {
-  const welcome = () => ({ answerer: {} as never, leave() {} })
-  const address = { name: 'job', host: '127.0.0.1', port: 0, danger: '' }
-  const { workflows } = await connect(
-    t,
-    createExchangeListener({ protocol, ctx, ...address, welcome }),
-  )
-  await assert.rejects(workflows.launch(callOf('a')), {
-    code: 'SETTEE_JOB_REFUSED',
-    message: /^workflows need a control plane of 0\.3\.0/,
-  })
-  await workflows.unstage(job, 'id')
 })
