@@ -51,7 +51,7 @@ function renderIndex(api: PublicApi): string {
     'Entry points',
     'These entry points are the public API of Settee. A program that uses them keeps working in the next release, unless the changelog names a step. Most applications need only `settee`, `settee/testing`, and the entry point for their database.',
     renderTable(['Entry point', 'Purpose'], rows),
-    'Where a page names `@settee/NAME`, import `settee/NAME`, unless you have installed the [separate packages](applications/packaging.md#separate-packages). `settee/bin` is the file of the `settee` command, for a program that starts it as a child process.',
+    'With the [separate packages](applications/packaging.md#separate-packages), `settee/NAME` is also `@settee/NAME`. `settee/bin` is the file of the `settee` command, for a program that starts it as a child process.',
     '## Internal entry points',
     "Settee's packages import each other through `@settee/NAME/internal` and the paths below it. Do not import these: any release may change them.",
   )
