@@ -102,7 +102,7 @@ export class Nodes implements AsyncDisposable {
         rows.map(({ role, problem }) => role + problem),
         ['leader', 'follower', 'follower'],
       )
-      const replicas = await this.api<{ state: string }[]>('GET /mq/copies')
+      const replicas = await this.api<{ state: string }[]>('GET /mq/replicas')
       assert.deepEqual(
         replicas.map(({ state }) => state),
         ['complete', 'complete', 'complete'],
