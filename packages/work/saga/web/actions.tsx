@@ -19,7 +19,7 @@ export function labelKeyOf(action: string, step: string) {
 }
 
 export function Actions({ detail }: { readonly detail: SagaDetail }): ReactNode {
-  const [{ offers, awaitedEvents = [] }, freeze] = useFrozenInDialog(detail)
+  const [{ offers, awaitedEvents }, freeze] = useFrozenInDialog(detail)
   return (
     <div className="head-row head-row-end durable-actions">
       {awaitedEvents.map((awaited) => (

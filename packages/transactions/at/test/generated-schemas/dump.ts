@@ -1,9 +1,6 @@
 /** Reads all rows of a schema, and computes with the differences between such dumps. */
 import type { Session } from './database.ts'
-import type { Row, Schema } from './schema.ts'
-
-/** The rows of each table, sorted. */
-export type Dump = Readonly<Record<string, readonly Row[]>>
+import type { Dump, Row, Schema } from './schema.ts'
 
 /** How many copies of each row were added or, if negative, removed. Keys are `TABLE JSON`. */
 export type Difference = ReadonlyMap<string, number>

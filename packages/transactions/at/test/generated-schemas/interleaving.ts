@@ -14,8 +14,8 @@ import type { Application } from './application.ts'
 import type { Choices } from './choices.ts'
 import { runLocally, runStatements, type Outcome, type Pool } from './database.ts'
 import { compareDumps, findRemainder, formatDifference, readDump } from './dump.ts'
-import type { Difference, Dump } from './dump.ts'
-import { listFeatures, type Schema, type Table } from './schema.ts'
+import type { Difference } from './dump.ts'
+import { listFeatures, type Dump, type Schema, type Table } from './schema.ts'
 import { generateStatements, type Statement } from './statements.ts'
 
 export interface Step {

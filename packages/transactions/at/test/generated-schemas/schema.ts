@@ -3,6 +3,9 @@ import type { Choices } from './choices.ts'
 
 export type Dialect = 'postgres' | 'mysql' | 'mariadb'
 export type Row = Record<string, string | null>
+
+/** The rows of each table, sorted. */
+export type Dump = Readonly<Record<string, readonly Row[]>>
 export type ColumnType = keyof typeof valuesByType
 type Action = 'CASCADE' | 'SET NULL' | 'RESTRICT' | 'NO ACTION'
 type Timing = '' | 'DEFERRABLE' | 'DEFERRABLE INITIALLY DEFERRED'

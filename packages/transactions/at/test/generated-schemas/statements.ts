@@ -1,9 +1,8 @@
 /** Generates the statements of a local transaction, mostly for rows that exist. */
 import type { Choices } from './choices.ts'
-import type { Dump } from './dump.ts'
 import { formatRows, formatValue } from './schema-sql.ts'
 import { columnOf, valuesByType } from './schema.ts'
-import type { ForeignKey, Row, Schema, Table } from './schema.ts'
+import type { Dump, ForeignKey, Row, Schema, Table } from './schema.ts'
 
 export interface Statement {
   readonly sql: string

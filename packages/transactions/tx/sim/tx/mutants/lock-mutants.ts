@@ -48,7 +48,7 @@ export const lockMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: [...brokenLocks, 'locks belong to branches', 'a snapshot holds the state'],
-    knownSeeds: [2],
+    knownSeeds: [6],
   },
   {
     name: 'commit-keeps-locks',
