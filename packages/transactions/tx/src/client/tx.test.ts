@@ -19,6 +19,7 @@ import {
   type React,
 } from '../../test/support/client/coordinator.ts'
 import { rollbackOf, type RollbackOutcome } from './rollback-outcome.ts'
+import { releaseLine } from '../protocol/client-release.ts'
 import { createTx, type Tx, type TxOptions } from './tx.ts'
 
 const cleanUps: (() => unknown)[] = []
@@ -75,7 +76,7 @@ describe('run', () => {
         version: '2.6.0',
         applicationId: 'order',
         transactionServiceGroup: 'default_tx_group',
-        extraData: 'settee-carry=1\nsettee-offers=1\n',
+        extraData: `${releaseLine}settee-carry=1\nsettee-offers=1\n`,
       },
     ])
     assert.equal(coordinator.ofType(GlobalBegin)[0]!.timeoutMs, 3000)

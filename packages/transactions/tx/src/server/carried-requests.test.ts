@@ -13,6 +13,7 @@ import { createCarriedJoin, defineBranch } from '../client/function-branch.ts'
 import { rollbackOf } from '../client/rollback-outcome.ts'
 import { createTx } from '../client/tx.ts'
 import { asksToCarry, encodeCarried, markXid } from '../protocol/carried.ts'
+import { releaseLine } from '../protocol/client-release.ts'
 import { GlobalStatus, MessageType } from '../protocol/index.ts'
 import type { TxServerOptions } from '../server.ts'
 import { LocalConfirms } from './local-confirms.ts'
@@ -173,5 +174,5 @@ test('only a client that has asked gets an offer', async (t) => {
   const offerFor = async (extraData: string): Promise<string> =>
     (await (await coordinator.connect({ extraData })).askBegin()).extraData
   assert.equal(await offerFor(''), '')
-  assert.equal(await offerFor(asksToCarry), 'settee:carry')
+  assert.equal(await offerFor(releaseLine + asksToCarry), 'settee:carry')
 })
