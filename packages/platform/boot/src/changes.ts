@@ -117,11 +117,7 @@ export function createChangeLog(
       [...machine.changes.values()]
         .slice(-limit)
         .toReversed()
-        .map((stored) => {
-          const change = fromStored(stored)
-          const isLost = change.outcome === 'underWay' && !runningIds.has(change.id)
-          return { ...change, outcome: isLost ? 'lost' : change.outcome }
-        }),
+        .map((stored) => fromStored(stored, runningIds.has(stored.id))),
     get chain() {
       return machine.chain
     },
@@ -137,6 +133,7 @@ function toStored<Fields extends Pick<Change, 'message'>>({ message, ...fields }
   return { ...fields, sentence: message }
 }
 
-function fromStored({ sentence, ...fields }: StoredChange): Change {
-  return { ...fields, message: sentence }
+function fromStored({ sentence, outcome, ...fields }: StoredChange, isRunning: boolean): Change {
+  const isLost = outcome === 'underWay' && !isRunning
+  return { ...fields, message: sentence, outcome: isLost ? 'lost' : outcome }
 }

@@ -104,7 +104,7 @@ test('the version rises by running time, which survives a restart and ignores th
     }
     const plane = await startControlPlane(t, current, options)
     const pass = (isDone: (status: FormatStatus) => boolean) =>
-      until(async () => isDone(await show(plane)) || void clock.advance(1000))
+      until(async () => isDone(await show(plane)) || clock.advance(1000))
     return { plane, pass }
   }
   const first = await start(2030)
@@ -167,7 +167,7 @@ test('a cluster waits for old and stopped nodes, also after a change of leader',
   await nodes.start(2, quiet)
   node = await nodes.leader()
   await nodes.start(0, quiet)
-  await until(async () => /^only 2 of 3 nodes/.test((await show(node)).waitsFor.join()))
+  await until(async () => (await show(node)).waitsFor[0]?.startsWith('only 2 of 3 nodes'))
   assert.match(await findRefusal(node), /only 2 of 3 nodes.*--force/)
   await nodes.start(1, quiet, previous)
   await until(async () => /runs Settee 0\.4\.0/.test((await show(node)).waitsFor.join()))

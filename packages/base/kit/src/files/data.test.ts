@@ -99,6 +99,7 @@ describe('a file is refused with its name, the line and the cause', () => {
     ['yaml', 'a: {{ .Values.a }}', /:1:5: a key must be plain text/],
     ['yaml', 'a:\n\u00a0\u00a0b: 1', /:2:1: there is a no-break or full-width space/],
     ['yaml', 'a:\u00a01\nb: 2', /:1:1: there is a no-break or full-width space/],
+    ['yaml', 'a:\n  b:\u00a01', /:2:3: there is a no-break or full-width space/],
     ['yaml', '\n```yaml\na: 1\n```', /:2:1: remove the Markdown fence/],
     ['json', '{"a":NaN}', /:1:6: .* no NaN/],
     ['yaml', 'a=1', /: it must hold one YAML mapping/],

@@ -149,6 +149,15 @@ class ValueBuilder {
     return node.items.map((item) => this.build(item, depth + 1))
   }
 
+  /** Below a key, YAML reads a line `name:` with such a space after the colon as text. */
+  #refuseUnspacedKey(key: Yaml.ParsedNode, value: Yaml.ParsedNode | null): void {
+    if (!this.#yaml.isScalar(value) || value.type !== 'PLAIN') return
+    const [start] = value.range
+    const isBelowKey = /[\r\n]/.test(this.#source.text.slice(key.range[1], start))
+    if (isBelowKey && /^[\w.-]+:[\u00a0\u3000]/.test(value.source))
+      this.#source.refuse(start, unicodeSpaceMessage)
+  }
+
   #buildFields(node: Yaml.YAMLMap.Parsed, depth: number): Fields {
     const fields: Fields = {}
     const anchorFields: Fields = {}
@@ -160,6 +169,7 @@ class ValueBuilder {
       }
       if (key.type === 'PLAIN' && /^\s/.test(key.source))
         this.#source.refuse(offset, unicodeSpaceMessage)
+      this.#refuseUnspacedKey(key, value)
       this.build(key, depth + 1)
       const anchorCount = this.#anchorCount
       const fieldValue = this.build(value, depth + 1)

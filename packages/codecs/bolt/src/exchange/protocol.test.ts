@@ -16,25 +16,22 @@ const protocol = defineProtocol({
   codePrefix: 'X_',
 })
 
-function transmit<Value>({ codec }: { readonly codec: ContentCodec }, sent: Value): Value {
+function transmit<Value>(sent: Value, from: ContentCodec, to = from): Value {
   const writer = new ByteWriter()
-  codec.encode(writer, sent, Infinity)
-  return codec.decode(writer.bytes(0), 0, writer.length) as Value
+  from.encode(writer, sent, Infinity)
+  return to.decode(writer.bytes(0), 0, writer.length) as Value
 }
 
 test('the details identify a refusal in any wording', () => {
   const sent = { code, message: 'reworded', details: { cause: 'noModule' } }
-  assert.deepEqual(protocol.errorOf(transmit(refusal, sent)).details, sent.details)
+  assert.deepEqual(protocol.errorOf(transmit(sent, refusal.codec)).details, sent.details)
 })
 
 test('a hello states the release after the fields that release 0.4.0 sends and reads', () => {
   const previous = exchange('hello', struct({ token: text, client: text }), text).request.codec
   const [current, fields] = [hello.request.codec, { token: 't', client: 'c' }]
   const sent = { ...fields, release: '0.5.0' }
-  assert.deepEqual(transmit(hello.request, sent), sent)
-  assert.deepEqual(transmit({ codec: { ...previous, encode: current.encode } }, sent), fields)
-  assert.deepEqual(transmit({ codec: { ...current, encode: previous.encode } }, fields), {
-    ...fields,
-    release: undefined,
-  })
+  assert.deepEqual(transmit(sent, current), sent)
+  assert.deepEqual(transmit(sent, current, previous), fields)
+  assert.deepEqual(transmit(fields, previous, current), { ...fields, release: undefined })
 })

@@ -135,7 +135,7 @@ class FormatInstance implements FormatVersionSource {
 
   async #raiseIfDue(): Promise<void> {
     if (this.#hasRisen) return
-    await this.#wait.count(2 * tickMs)
+    await this.#wait.count(2 * tickMs).catch((error: unknown) => this.#warnOnce(messageOf(error)))
     const { obstacles, remainingMs } = this.#wait
     // The module `cluster` reports old and lost nodes.
     const isMissing = obstacles.some(({ kind }) => kind === 'missing')

@@ -22,7 +22,7 @@ const forOperators = [
   '/api/v1/config/applications',
   '/api/v1/openapi.json',
   '/api/v1/events?follow=/system/overview',
-  '/api/v1/services',
+  '/api/v1/registry/services',
   '/metrics',
   '/actuator/startup',
 ]

@@ -12,7 +12,10 @@ test('a revoked token does not block its address, but a guess next to it does', 
   const send = async (query: string): Promise<void> => {
     const headers = { authorization: `Bearer ${token}` }
     for (let count = 0; count < 20; count++)
-      assert.equal((await ask(site.url, `/api/v1/overview${query}`, { headers })).status, 401)
+      assert.equal(
+        (await ask(site.url, `/api/v1/system/overview${query}`, { headers })).status,
+        401,
+      )
   }
   await send('')
   assert.equal((await site.get<unknown[]>('/access/tokens')).length, 1)
