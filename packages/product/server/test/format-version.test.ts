@@ -76,6 +76,10 @@ test('an upgraded server can go back, and refuses new features, until an operato
   const options = await createOldFolder(t)
   let plane = await startControlPlane(t, current, options)
   assert.equal((await show(plane)).version, 5)
+  assert.deepEqual(await call(plane, 'GET /format/versions'), [
+    { version: 5, oldestRelease: '0.4.0', isCurrent: true },
+    { version: 6, oldestRelease: '0.5.0', isCurrent: false },
+  ])
   assert.throws(() => checkFormatVersion(plane.context, 6, 'a feature'), {
     code: 'SETTEE_BOOT_UPGRADE_PENDING',
     message: /^a feature needs format version 6.*settee format raise$/,

@@ -96,20 +96,17 @@ describe('wrong usage prints one message with a remedy, and exits with code 2', 
       ['tx'],
       /^settee: "tx" needs a command, one of: list, show, overview, .*, settle-orphan, check, capture$/m,
     ],
-    [
-      ['tx', 'transactoins'],
-      /^settee: there is no command "tx transactoins"; did you mean settee tx list\?/,
-    ],
+    [['tx', 'lisst'], /^settee: there is no command "tx lisst"; did you mean settee tx list\?/],
     [
       ['config', 'rollback'],
       /no command "config rollback"; the commands of "config" are: .* revert, /,
     ],
-    [['traces'], /did you mean settee observe list\?/],
+    [['step-down'], /did you mean settee cluster step-down\?/],
     [['jobs', 'list'], /no command "jobs"; did you mean settee job list\?/],
     [['sagas'], /did you mean settee saga\?/],
     [['dve'], /did you mean settee dev\?/],
     [
-      ['tx', 'transactions', '--state', 'rolledback'],
+      ['tx', 'list', '--state', 'rolledback'],
       /--state is "rolledback", but must be one of active, retrying, committed, rolledBack, failed$/m,
     ],
     [

@@ -15,6 +15,14 @@ const FormatStatus = v.object({
 export type FormatStatus = ShownBy<typeof FormatStatus>
 
 export const formatApi = defineContract('settee.Format', {
+  list: method({
+    http: 'GET /versions',
+    summary: 'List the format versions, with the oldest release that opens each.',
+    request: v.object({}),
+    response: v.array(
+      v.object({ version: v.number(), oldestRelease: v.string(), isCurrent: v.boolean() }),
+    ),
+  }),
   show: method({
     http: 'GET /version',
     summary: 'Show the format version of the stored data, and what its rise waits for.',

@@ -1,5 +1,5 @@
 /** `settee format`. */
-import { formatAge, paragraphs, type ModuleCli } from '@settee/boot/internal/cli'
+import { formatAge, paragraphs, renderTable, type ModuleCli } from '@settee/boot/internal/cli'
 import { previousRelease } from '@settee/kit/internal'
 import type { formatApi, FormatStatus } from './api.ts'
 
@@ -15,5 +15,17 @@ function render({ version, newestVersion, waitsFor, risesInMs }: FormatStatus): 
 
 export const cli: ModuleCli<typeof formatApi.methods> = {
   summary: 'The format version of the stored data, which makes an upgrade final.',
-  methods: { show: { render }, raise: { render } },
+  methods: {
+    list: {
+      render: (versions) =>
+        renderTable(versions, {
+          columns: {
+            version: (one) => `${one.version}${one.isCurrent ? ' (current)' : ''}`,
+            'opened by': (one) => `${one.oldestRelease} and later`,
+          },
+        }),
+    },
+    show: { render },
+    raise: { render },
+  },
 }

@@ -5,13 +5,19 @@
 import { JsonCommands, newestFormatVersion } from '@settee/boot/internal'
 import { refuseNewerVersion } from '@settee/kit/internal'
 
+/** The format versions, with the oldest release that opens each. */
+export const formatVersions = [
+  { version: 5, oldestRelease: '0.4.0' },
+  { version: 6, oldestRelease: '0.5.0' },
+] as const
+
 /** A record, and also the snapshot. @format */
 interface StoredVersion {
   readonly version: number
 }
 
 export class FormatMachine extends JsonCommands<StoredVersion> {
-  version = 5
+  version: number = formatVersions[0].version
 
   apply({ version }: StoredVersion): void {
     refuseNewerVersion('the journal', version, newestFormatVersion)

@@ -15,7 +15,7 @@ import {
 import { messageOf, previousRelease, type Timer } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { formatApi, type FormatStatus } from './api.ts'
-import { FormatMachine } from './machine.ts'
+import { FormatMachine, formatVersions } from './machine.ts'
 import { UpgradeWait } from './upgrade-wait.ts'
 
 const tickMs = 1000
@@ -72,6 +72,8 @@ class FormatInstance implements FormatVersionSource {
   }
 
   readonly handlers: ApiHandlers<typeof formatApi.methods> = {
+    list: () =>
+      formatVersions.map((one) => ({ ...one, isCurrent: one.version === this.formatVersion })),
     show: () => this.#describe(),
     raise: async ({ force }, { describe }) => {
       if (this.#hasRisen) return this.#describe()
