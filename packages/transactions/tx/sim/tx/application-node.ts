@@ -23,6 +23,7 @@ import type { InternalResourceHost } from '../../src/client/resource.ts'
 import type { Begun } from '../../src/client/xid-supply.ts'
 import { asksForOffers, withdrawalOffer } from '../../src/protocol/offers.ts'
 import { asksToCarry } from '../../src/protocol/carried.ts'
+import { releaseLine } from '../../src/protocol/client-release.ts'
 import { createAtResource, type AtResource } from './at-resource.ts'
 import { constraintUseOf } from './constraint.ts'
 import type { CoordinatorNode } from './coordinator-node.ts'
@@ -180,7 +181,8 @@ export class ApplicationNode {
       version: '2.6.0',
       applicationId,
       transactionServiceGroup: group,
-      extraData: asksToCarry + asksForConstraintLocks + (usesOffers ? asksForOffers : ''),
+      extraData:
+        releaseLine + asksToCarry + asksForConstraintLocks + (usesOffers ? asksForOffers : ''),
     }
     const beforeCall = (request: RequestMessage, link: CoordinatorLink): void =>
       xids.beforeCall(request, link)

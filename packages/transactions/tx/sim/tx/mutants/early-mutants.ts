@@ -24,7 +24,7 @@ export const earlyMutants: readonly Mutant[] = [
     description: 'the end of a branch with an order key is not flushed before the next confirm',
     patches: [{ path, from: `branch.marks.orderKey !== undefined`, to: `false` }],
     caughtBy: ['confirms keep their order', ...comesBack],
-    knownSeeds: [661],
+    knownSeeds: [92],
   },
   {
     name: 'xa-end-is-early',

@@ -48,7 +48,7 @@ export const lockMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: [...brokenLocks, 'locks belong to branches', 'a snapshot holds the state'],
-    knownSeeds: [6],
+    knownSeeds: [2],
   },
   {
     name: 'commit-keeps-locks',
