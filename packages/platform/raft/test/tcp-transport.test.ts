@@ -103,14 +103,17 @@ function openRaw(t: TestContext, node: TestNode) {
 /** Greets as a node of protocol version 1 with the token `t`. */
 async function greetRaw(t: TestContext, node: TestNode) {
   const raw = openRaw(t, node)
-  const { version, nonce } = await raw.exchange({ versions: [2, 1], nonce: 'n' })
+  const { version, nonce } = await raw.exchange({ versions: [2, 1], nonce: 'bound:n' })
   const sign = (...values: unknown[]) =>
     createHmac('sha256', 't').update(JSON.stringify(values)).digest('base64')
   const body =
     '{"greeting":{"cluster":"test","clusterId":"c1","id":"a#1","address":"a:1","electionTimeoutMs":100},' +
     '"expectedId":"b#1","maxMessageBytes":8388608,"silenceMs":60000}'
-  const answer = await raw.exchange({ body, proof: sign('dial', ['n', nonce], body) })
-  assert.deepEqual([version, answer.proof], [1, sign('accept', ['n', nonce], answer.body, null)])
+  const answer = await raw.exchange({ body, proof: sign('dial', ['bound:n', nonce], body, '') })
+  assert.deepEqual(
+    [version, answer.proof],
+    [1, sign('accept', ['bound:n', nonce], answer.body, null, '')],
+  )
   assert.deepEqual(JSON.parse(answer.body!), {
     greeting: node.greeting,
     maxMessageBytes: 8388608,

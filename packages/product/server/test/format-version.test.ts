@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { hash, generateKeyPairSync } from 'node:crypto'
 import { after, test, type TestContext } from 'node:test'
 import { signChallenge } from '@settee/access/internal'
 import { accessServer } from '@settee/access/internal/server'
@@ -15,7 +16,6 @@ import { log } from '@settee/observe/internal/log'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
-import { describeToken, generateToken, hashToken } from '../../../platform/access/src/tokens.ts'
 import type { FormatStatus } from '../src/format/api.ts'
 import { format } from '../src/format/module.ts'
 import { findObstacles } from '../src/format/obstacles.ts'
@@ -123,8 +123,9 @@ test('the version rises by running time, which survives a restart and ignores th
 })
 
 test('old proofs of an upgraded site are accepted until the version has risen', async (t) => {
-  const token = generateToken()
-  const key = { ...describeToken(token), service: 'order', tokenHash: hashToken(token) }
+  const { d, x } = generateKeyPairSync('ed25519').privateKey.export({ format: 'jwk' })
+  const [token, id] = [`settee_svc1_${d}`, hash('sha256', x!).slice(0, 16)]
+  const key = { id, publicKey: x, service: 'order', tokenHash: hash('sha256', token) }
   const machine = Object.assign(new JsonCommands(), {
     apply() {},
     snapshot: () => Buffer.of(),

@@ -1,6 +1,5 @@
 /** An HTTP client for tests. It sends paths and headers as they are, even invalid ones. */
 import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
-import { sleep } from '@settee/kit/internal'
 
 export interface Answer {
   readonly status: number
@@ -101,13 +100,4 @@ export async function follow(
     count: (topic) => receivedEvents.filter((event) => event.topic === topic).length,
     close: () => response.destroy(),
   }
-}
-
-/** Polls `check` until its result is truthy, for at most a minute. */
-export async function until<Value>(check: () => Value): Promise<NonNullable<Awaited<Value>>> {
-  for (const endMs = performance.now() + 60_000; performance.now() < endMs; await sleep(20)) {
-    const value = await check()
-    if (value) return value
-  }
-  throw new Error(`never: ${String(check)}`)
 }

@@ -177,10 +177,12 @@ export function dialAndGreet(dial: Dial, settings: Settings, request: DialReques
       const scope = createProofScope(opened, [nonce, challenge.nonce])
       const body = formatHello(settings, request.getPurpose())
       const signature = request.signChallenge?.(challengeOf(scope, body))
-      if (scope.binding === undefined && !settings.token.isEmpty && signature === undefined)
-        return fail(
-          refused(`${address} has no token, so ${tokenAdvice}. Or else ${describeUnbound('it')}`),
-        )
+      if (scope.binding === undefined && !settings.token.isEmpty && signature === undefined) {
+        // The hello goes without a proof, so that the other side reports the problem too.
+        const problem = `${address} has no token, so ${tokenAdvice}. Or else ${describeUnbound('it')}`
+        handshake.step = () => fail(refused(problem))
+        return handshake.send({ body })
+      }
       handshake.send({ body, proof: sign(settings.token, scope, 'dial', [body]), signature })
       handshake.step = (answer) => {
         const isSignedWith = (token: Secret): boolean =>

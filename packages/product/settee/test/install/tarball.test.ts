@@ -221,7 +221,7 @@ test("an application's declarations name the types of Settee by the package", as
       export type Hidden = s.AppContext['meter']['remove']
       export const saga = s.defineSaga<{ id: string }>('x')
       export const app = s.createApp({ name: 'a' }).use(s.serve(contract, { get: () => 1, tell() {} }))
-      export const use = (h: s.House) => ({ tx: s.transactions(h), c: s.client(h, contract), p: s.producer(h), j: s.jobs(h) })`,
+      export const use = (h: s.AppContext) => ({ tx: s.transactions(h), c: s.client(h, contract), p: s.producer(h), j: s.jobs(h) })`,
   })
   const flags = ['--declaration', '--emitDeclarationOnly', '--module', 'nodenext']
   const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules/@types')]
