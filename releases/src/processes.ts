@@ -38,7 +38,7 @@ interface ReadyMessage {
   readonly listeners: readonly { readonly name: string; readonly address: string }[]
 }
 
-export function binOf(root = rootDirectory): string {
+function binOf(root = rootDirectory): string {
   return join(findMainPackage(root), 'bin', 'settee.js')
 }
 

@@ -128,7 +128,7 @@ function headingsOf(text: string): { title: string }[] {
   }))
 }
 
-export function withoutFences(text: string): string {
+function withoutFences(text: string): string {
   return text.replaceAll(/^\s*```[\s\S]*?^\s*```/gm, '')
 }
 

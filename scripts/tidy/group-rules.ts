@@ -11,7 +11,7 @@ import {
 import { packageOf, parseSource } from './source-text.ts'
 
 /** The folders of `packages/`. A package may import from its own group and from earlier ones. */
-export const groups: readonly string[] = [
+const groups: readonly string[] = [
   'base',
   'codecs',
   'platform',
