@@ -48,8 +48,8 @@ const chunks = {
     'at/dist/postgres/undo/context.js',
   ],
 }
-/** Every application loads these, and uses a part of them. Their licences permit a copy. */
-const copiedPackages = ['valibot', '@valibot/to-json-schema', 'lru-cache']
+/** Every application loads these, and uses a small part of them. Both have the MIT licence. */
+const copiedPackages = ['valibot', '@valibot/to-json-schema']
 
 const packages = readPackages()
 const targets = new Map(

@@ -36,7 +36,7 @@ export { holdContent } from './held-content.ts'
 export { encodeHeartbeat, encodeHeartbeatAck } from './heartbeat.ts'
 export { BoltCall, BoltPeer, type BoltAnswer, type BoltPeerOptions } from './peer.ts'
 export { requestBaggagePrefix, sofaHeader, sofaRequestClass, sofaResponseClass } from './sofa.ts'
-export { responseStatus, responseStatusName, type ResponseStatusName } from './status.ts'
+export { responseStatus, responseStatusName } from './status.ts'
 export {
   createRequestTemplate,
   createResponseTemplate,

@@ -20,8 +20,6 @@ export const responseStatus = {
   SERVER_DESERIAL_EXCEPTION: 0x12,
 } as const
 
-export type ResponseStatusName = keyof typeof responseStatus
-
 const statusNames = new Map(
   Object.entries(responseStatus).map(([name, status]) => [status as number, name]),
 )

@@ -1,7 +1,6 @@
 /** Named sequences of positive 64-bit integers. */
 import type { AppContext } from '@settee/boot/internal'
 import { checkOptionNames, numberOption } from '@settee/kit/internal'
-import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { badOption } from './errors.ts'
 import { maxInt64, qualify } from './limits.ts'
 import { storeOf, type StoreOptions } from './stores.ts'
@@ -37,10 +36,13 @@ const maxCachedBlocks = 10_000
 /** Returns the application's sequences. The object caches the blocks, so create it once. */
 export function sequences(ctx: AppContext, options: StoreOptions = {}): Sequences {
   const { prefix, backend } = storeOf(ctx, 'sequences()', options)
-  const blocks = createLruCache<string, Block>(maxCachedBlocks)
+  const blocks = new Map<string, Block>()
 
   function blockOf(key: string): Block {
-    if (!blocks.has(key)) blocks.set(key, { next: 0n, end: 0n, refill: undefined })
+    if (!blocks.has(key)) {
+      if (blocks.size >= maxCachedBlocks) blocks.delete(blocks.keys().next().value!)
+      blocks.set(key, { next: 0n, end: 0n, refill: undefined })
+    }
     return blocks.get(key)!
   }
 

@@ -1,4 +1,7 @@
-/** A map with a limit, for entries that may be forgotten. Pure cores use `remember` instead. */
+/**
+ * A map with a limit, for entries that may be forgotten. It is not for pure cores, or for the
+ * clients that every service loads, whose start must load no other package.
+ */
 import { LRUCache } from 'lru-cache'
 
 export type { LRUCache as LruCache }

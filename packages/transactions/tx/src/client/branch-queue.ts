@@ -22,7 +22,6 @@ import {
   type Tracer,
 } from '@settee/kit/internal'
 import type { Long } from '@settee/wire/internal'
-import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { txError } from '../errors.ts'
 import type { SeataPeer } from '../protocol/peer.ts'
 import {
@@ -79,7 +78,7 @@ export class BranchQueue {
   readonly #slots = new Set<Run>()
   readonly #unfinishedRuns = new Set<Promise<void>>()
   /** Branches that have failed or hung in this process. */
-  readonly #failedBranchIds = createLruCache<Long, true>(maxTrackedFailures)
+  readonly #failedBranchIds = new Set<Long>()
   #retryCount = 0
   /** Commits that wait in a batch of the resource. They use no slot, so they delay no rollback. */
   #batchedCount = 0
@@ -195,7 +194,7 @@ export class BranchQueue {
     for (const run of this.#slots) {
       if (run.startMs > overdueBeforeMs) break
       this.#freeSlot(run)
-      this.#failedBranchIds.set(run.branchId, true)
+      this.#rememberFailure(run.branchId)
     }
     if (this.#slots.size === slotCount) return
     // Every running call was hanging, so most waiting branches will hang too. Start all of them, so
@@ -203,7 +202,7 @@ export class BranchQueue {
     while (this.#slots.size === 0 && this.#waitingJobs.length > 0) {
       const job = this.#waitingJobs.shift()!
       const run = { branchId: job.request.branchId, startMs: overdueBeforeMs, isRetry: false }
-      this.#failedBranchIds.set(run.branchId, true)
+      this.#rememberFailure(run.branchId)
       this.#start(job, run)
     }
     this.#startWaiting()
@@ -220,6 +219,12 @@ export class BranchQueue {
     })
   }
 
+  #rememberFailure(branchId: Long): void {
+    this.#failedBranchIds.add(branchId)
+    if (this.#failedBranchIds.size > maxTrackedFailures)
+      this.#failedBranchIds.delete(this.#failedBranchIds.values().next().value!)
+  }
+
   async #run({ request, requestId, peer }: BranchJob): Promise<void> {
     const parentSpan = parentSpanOf(request.applicationData)
     const name = request.type === MessageType.BranchCommit ? 'tx BranchCommit' : 'tx BranchRollback'
@@ -234,7 +239,7 @@ export class BranchQueue {
     const hasEnded =
       branchStatus === BranchStatus.PhaseTwo_Committed ||
       branchStatus === BranchStatus.PhaseTwo_Rollbacked
-    if (!hasEnded) this.#failedBranchIds.set(request.branchId, true)
+    if (!hasEnded) this.#rememberFailure(request.branchId)
     else if (this.#failedBranchIds.size > 0) this.#failedBranchIds.delete(request.branchId)
     peer.answer(requestId, response)
   }

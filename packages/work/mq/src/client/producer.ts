@@ -20,7 +20,6 @@ import { trackWork, writeTrace, type OptionNames, type RequestContext } from '@s
 import { transactions } from '@settee/tx/internal/client'
 import { createCarriedJoin, defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
-import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { badOption, mqError } from '../errors.ts'
 import type { Stored } from '../protocol/engine.ts'
 import {
@@ -162,7 +161,7 @@ class Sender implements Producer {
   /** With the counter appended, an id has 34 hex digits, like RocketMQ's. */
   readonly #idPrefix = `01${randomBytes(10).toString('hex').toUpperCase()}`
   /** The ids that callers supplied in recent transactions, each with its xid and topic. */
-  readonly #claimedIds = createLruCache<string, true>(maxClaimedIds)
+  readonly #claimedIds = new Set<string>()
   #idCounter = 0
 
   constructor(ctx: AppContext) {
@@ -320,7 +319,8 @@ class Sender implements Producer {
   #claim(claimKey: string): boolean {
     const claimedIds = this.#claimedIds
     if (claimedIds.has(claimKey)) return false
-    claimedIds.set(claimKey, true)
+    claimedIds.add(claimKey)
+    if (claimedIds.size > maxClaimedIds) claimedIds.delete(claimedIds.values().next().value!)
     return true
   }
 }

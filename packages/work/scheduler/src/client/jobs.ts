@@ -16,7 +16,6 @@ import {
 import type { OptionNames, RequestContext } from '@settee/kit/internal'
 import { transactions } from '@settee/tx/internal/client'
 import { createCarriedJoin, defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
-import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { instantOf, priorityRange } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'
@@ -245,7 +244,7 @@ function defineEnqueueBranch(
   const joinPlain = (call: Call, options: JoinOptions): Promise<unknown> =>
     registerBranch({ ...call, payload: Buffer.from(call.payload).toString('base64') }, options)
   /** Content hashes of what recent transactions have enqueued, by xid, job and explicit id. */
-  const contentHashes = createLruCache<string, number>(maxTrackedIds)
+  const contentHashes = new Map<string, number>()
   const precheck = createPrecheck(ctx.clock, (job) =>
     schedulerClient.check({ job, id: '', payload: '', trace: '', at: 0, delayMs: 0, priority: 0 }),
   )
@@ -258,7 +257,8 @@ function defineEnqueueBranch(
       const contentHash = hash53(`${call.at} ${call.delayMs} ${call.payload}`)
       if (contentHashes.has(key))
         return contentHashes.get(key) === contentHash ? 'duplicate' : 'different'
-      contentHashes.set(key, contentHash)
+      if (contentHashes.set(key, contentHash).size > maxTrackedIds)
+        contentHashes.delete(contentHashes.keys().next().value!)
     }
     const requiredRight = ['enqueue', parseJobName(call.job).resource] as const
     try {
