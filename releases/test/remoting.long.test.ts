@@ -69,7 +69,9 @@ for (const signal of signals)
       }
       await consumer.sendBack(pulled.messages[0]!, 1)
       await consumer.commit(0, pulled.next)
-      retryOffset = (await pullRetries(consumer, retryOffset)).next
+      const uncommitted = await pullRetries(consumer, retryOffset)
+      // Later releases deliver an uncommitted retry of 0.3.0 again at a new offset.
+      if (root === old.path) retryOffset = uncommitted.next
       half = endOf(await producer.send(`h${i}`, { TRAN_MSG: true }, { f: 4 }), commit)
       await server.stop(signal)
     }

@@ -63,6 +63,12 @@ const renamedFields: Readonly<Record<string, string>> = {
   standing: 'status',
 }
 
+/** The conditions of stored alert rules, and what they are converted to when they are read. */
+const convertedValues: ReadonlyMap<unknown, string> = new Map([
+  ['settee_need > 0', 'settee_incident > 0'],
+  ['settee_trouble > 0', 'settee_module_problem > 0'],
+])
+
 /** The run on the executor is shown as long once the fixture is older than half of its timeout. */
 const volatilePaths = /^\/job\/jobs\/report\/firings\.items\[0\]\.(standing|why)$/
 const executorRunStatus = '/job/jobs/report/firings.items[0].status'
@@ -130,7 +136,7 @@ export function findDifferences(recorded: unknown, current: unknown, path: strin
       return findDifferences(value, fields[name], `${path}.${field}`)
     })
   }
-  if (recorded === current || volatilePaths.test(path)) return []
+  if ((convertedValues.get(recorded) ?? recorded) === current || volatilePaths.test(path)) return []
   if (path === executorRunStatus && recorded === 'running' && current === 'long') return []
   return [`${path} was ${JSON.stringify(recorded)} and is ${JSON.stringify(current)}`]
 }

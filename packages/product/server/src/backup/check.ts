@@ -9,7 +9,9 @@ import { checkEvictedWork } from './evicted-work.ts'
 import { readQueueFiles } from './queue-files.ts'
 
 /** The metadata of a verified backup. */
-export interface Summary extends Omit<BackupMetadata, 'kind'> {
+export interface Summary extends Omit<BackupMetadata, 'kind' | 'takenBy'> {
+  /** The release that has taken it. */
+  readonly version: string
   readonly sizeBytes: number
   readonly checksum: string
   /**
@@ -55,7 +57,7 @@ export async function checkFile(file: FileHandle, options?: CheckOptions): Promi
     )
   }
   const summary = {
-    version: head.version,
+    version: head.takenBy ?? head.version,
     at,
     hasQueue,
     ...(queueStore && { queueStore }),

@@ -18,7 +18,10 @@ import { serverError } from '../errors.ts'
 
 export interface BackupMetadata {
   readonly kind: 'about'
+  /** The oldest release that can restore it. Up to 0.4.0, the release that has taken it. */
   readonly version: string
+  /** The release that has taken it, from 0.5.0 on. */
+  readonly takenBy?: string
   /** In ms since the Unix epoch. */
   readonly at: number
   readonly hasQueue: boolean

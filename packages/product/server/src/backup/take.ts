@@ -21,6 +21,7 @@ import { brokerOf, hasQueue as runsQueue, isQueueInDatabase } from '@settee/mq/i
 import { verifyQueueFile } from '@settee/mq/internal/module'
 import { tx } from '@settee/tx/internal/module'
 import { serverError } from '../errors.ts'
+import { findOldestRelease } from '../format/machine.ts'
 import { version } from '../version.ts'
 import { assertArchiveInFolder, readArchiveEntries } from './archive-files.ts'
 import type { DatabaseSnapshot, State } from './database-snapshot.ts'
@@ -214,7 +215,8 @@ async function* entriesOf(
     ...(gaps.length > 0 && { gaps }),
     ...(partitions && { partitionCount: partitions.count }),
   }
-  yield [{ kind: 'about', version, at, hasQueue, ...optional }, emptyBody]
+  const releases = { version: findOldestRelease(cut), takenBy: version }
+  yield [{ kind: 'about', ...releases, at, hasQueue, ...optional }, emptyBody]
   yield* journalEntriesOf(cut)
   if (archiveOf !== undefined) yield* readArchiveEntries(archiveOf)
   yield* rows ?? []

@@ -3,6 +3,7 @@
  * journal in which an unknown stream has a record, so the first record also keeps them out.
  */
 import { JsonCommands, newestFormatVersion } from '@settee/boot/internal'
+import { unpack, type JournalCut } from '@settee/journal/internal'
 import { refuseNewerVersion } from '@settee/kit/internal'
 
 /** The format versions, with the oldest release that opens each. */
@@ -29,4 +30,14 @@ export class FormatMachine extends JsonCommands<StoredVersion> {
   restore(bytes: Uint8Array): void {
     this.apply(JSON.parse(Buffer.from(bytes).toString()) as StoredVersion)
   }
+}
+
+/** The oldest release that opens a copy of the journal. */
+export function findOldestRelease(cut: JournalCut): string {
+  const machine = new FormatMachine()
+  const { index = 0, snapshot, packs = [] } = cut.get('format') ?? {}
+  if (index > 0) machine.restore(snapshot!)
+  // A record has the form of a snapshot.
+  for (const pack of packs) for (const record of unpack(pack)) machine.restore(record)
+  return formatVersions.find(({ version }) => version === machine.version)!.oldestRelease
 }

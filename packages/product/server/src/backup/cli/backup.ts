@@ -126,10 +126,6 @@ async function backUp(path: string, { options, client }: CommandContext): Promis
       },
     )
     const summary = await checkBackup(partialPath, checkOptionsOf(options))
-    if (archive && !summary.hasArchive) {
-      const message = `--archive needs a newer control plane than ${summary.version}; copy DIR/archive`
-      throw cliError('SETTEE_CLI_REFUSED', message)
-    }
     await rename(partialPath, path)
     await nodeFiles.syncDir(dirname(path))
     return summary
