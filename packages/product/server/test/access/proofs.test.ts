@@ -1,11 +1,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { InternalAccess } from '@settee/kit/internal'
+import {
+  createManualClock,
+  systemClock,
+  type Clock,
+  type InternalAccess,
+} from '@settee/kit/internal'
 import { createProver, signChallenge } from '@settee/access/internal'
-import { defineModule } from '@settee/boot'
+import { defineModule, http } from '@settee/boot'
 import { client, defineContract, method, serve } from '@settee/rpc'
-import { listenerAddressOf } from '@settee/test-support/control-plane'
+import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
+import { TestAccess } from '@settee/test-support/test-access'
+import { until } from '@settee/test-support/until'
 import { createTx, transactions } from '@settee/tx'
+import { tx as coordinator } from '@settee/tx/internal/module'
 import { createApp } from '../../src/application.ts'
 import { AccessSite } from '../support/access-site.ts'
 
@@ -71,4 +79,26 @@ test('the coordinator tells a client that its token is unknown', async (t) => {
     tx.run({ name: 'first' }, () => {}),
     { code: 'SETTEE_TX_REGISTRATION_REFUSED', message: /: the token .* is unknown or revoked/ },
   )
+})
+
+test('a transaction client registers again with each new proof, for the next leader', async (t) => {
+  const proofClock = createManualClock(Date.now())
+  const site = new TestAccess(undefined, proofClock)
+  const plane = await startControlPlane(t, [
+    site.module,
+    coordinator,
+    http({ port: 0, acceptsApplications: true }),
+  ])
+  const checks = t.mock.method(plane.context.access, 'callerOfProof')
+  const listProofs = () => new Set(checks.mock.calls.map((call) => call.arguments[0]))
+  const settings = { url: plane.url, token: site.createToken('order').token }
+  // Only the client's check of its proof, once a minute, follows the manual clock.
+  const after: Clock['after'] = (delayMs, callback) =>
+    (delayMs === 60_000 ? proofClock : systemClock).after(delayMs, callback)
+  const clock = { now: () => systemClock.now(), monotonic: () => systemClock.monotonic(), after }
+  const { context } = await startControlPlane(t, [site.module], { settings, clock })
+  await transactions(context).run({ name: 'first' }, () => {})
+  assert.equal(listProofs().size, 1)
+  proofClock.advance(6 * 60_000)
+  await until(() => listProofs().size > 1)
 })
