@@ -18,7 +18,7 @@ function renderNodes(items: Partitions['items'], nodes: Partitions['nodes']): st
       node: (one) => one.address,
       partitions: (one) => items.filter(({ leader }) => leader === one.address).length,
       cpu: (one) => formatShare(one.cpuShare),
-      history: (one) => formatShare(one.memoryShare),
+      memory: (one) => formatShare(one.memoryShare),
     },
   })
 }
