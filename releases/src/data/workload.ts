@@ -33,7 +33,7 @@ export async function configure(api: Api): Promise<string> {
   await post('/access/rules/ledger', { values: { topics: { ledger: { send: ['billing'] } } } })
   const denial = { topics: { 'orders.paid': { consume: ['*', '!reports'] } } }
   await post('/access/rules/orders', { values: denial })
-  await post('/access/old-proofs/revoke')
+  // The first token also stores the revocation of proofs that do not expire.
   await post('/access/tokens', { service: 'billing' })
   const stolen = await post<{ id: string }>('/access/tokens', { service: 'reports' })
   await post(`/access/tokens/${stolen.id}/revoke`)
