@@ -1,10 +1,8 @@
 /** The admin API of greeter, for the console and the command line. */
-import type { ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
-export const Greeting = v.object({ name: v.string(), count: v.number() })
-export type Greeting = ShownBy<typeof Greeting>
+const Greeting = v.object({ name: v.string(), count: v.number() })
 
 const byName = v.object({
   name: v.pipe(v.string(), v.minLength(1), v.maxLength(100), v.description('Name of the user.')),

@@ -1,7 +1,7 @@
 /** The metrics of greeter. */
 import { defineMetrics, type Counter, type Meter } from '@settee/kit/internal'
 
-export const metrics = defineMetrics({
+const metrics = defineMetrics({
   settee_greeter_users: { type: 'gauge', summary: 'Users whose greetings are counted.' },
   settee_greeter_greetings_total: { type: 'counter', summary: 'Greetings given.' },
 })

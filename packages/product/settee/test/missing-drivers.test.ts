@@ -25,7 +25,7 @@ test('every entry point loads', async () => {
     const compiled = Object.entries(exports).filter(([, to]) => to.default?.startsWith('./dist/'))
     return compiled.map(([key]) => name + key.slice(1))
   })
-  assert.ok(names.includes('@settee/cluster/module') && names.includes('@settee/xa/check'))
+  assert.ok(names.includes('@settee/cluster/internal/module') && names.includes('@settee/xa/mysql'))
   const source = `for (const name of ${JSON.stringify(names)}) await import(name)
     await import('pg').catch(({ code }) => console.log(code))`
   const args = ['--conditions=@settee/source', '--input-type=module', '--eval', source]

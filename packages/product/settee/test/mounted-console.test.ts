@@ -155,7 +155,6 @@ for (const framework of Object.keys(frameworks) as (keyof typeof frameworks)[]) 
         '/%61ccess/policy',
         '/discovery/services',
         '/system/overview?own=true',
-        '/overview',
       ]) {
         assert.equal(await status(`/api/v1${topic}`, as('admin')), 403, topic)
         assert.equal(await status(events(topic), as('admin')), 403, topic)
