@@ -1,7 +1,7 @@
 /**
  * Defines sagas in TypeScript as a chain of steps. Each step sees the input and earlier results.
  */
-import type { AppContext, FromContext } from '@settee/boot/internal'
+import { isFromContext, type AppContext, type FromContext } from '@settee/boot/internal'
 import {
   attemptOptionNames,
   checkEventData,
@@ -138,8 +138,7 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
    * `using(fromContext((ctx) => …))`. Call it before the first step.
    */
   using<Made>(factory: FromContext<Made>): Steps<Input, Results, Made> {
-    if (typeof factory?.create !== 'function')
-      throw badOption('using() needs fromContext((ctx) => …)')
+    if (!isFromContext(factory)) throw badOption('using() needs fromContext((ctx) => …)')
     if (this.graph.states.length > 0)
       throw badOption('using() must be called before the first step')
     return new Steps(this.graph, factory.create, this.#defaults)

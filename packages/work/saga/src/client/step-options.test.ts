@@ -8,3 +8,12 @@ test('a wrapper that passes on a plain Step compiles', () => {
   const outer: typeof inner = { ...inner, run: (seen, step: Step) => inner.run(seen, step) }
   assert.equal(defineSaga('pay').step('debit', outer).graph.start, 'debit')
 })
+
+test('using() takes only the result of fromContext()', () => {
+  for (const factory of [() => ({}), { create: () => ({}) }]) {
+    assert.throws(() => defineSaga('pay').using(factory as never), {
+      code: 'SETTEE_SAGA_BAD_OPTION',
+      message: 'using() needs fromContext((ctx) => …)',
+    })
+  }
+})

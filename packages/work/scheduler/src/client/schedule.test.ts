@@ -22,6 +22,13 @@ for (const [options, message] of [
   })
 }
 
+it('a handler is a function or the result of fromContext()', () => {
+  assert.throws(() => schedule('settle', {}, { create: () => () => {} } as never), {
+    code: 'SETTEE_JOB_BAD_OPTION',
+    message: 'the handler must be a function, or the result of fromContext()',
+  })
+})
+
 it('a cron expression whose days differ in Spring is explained, and no other', () => {
   for (const [expression, days] of Object.entries({
     '0 0 9 ? * 1-5': 'SUN, MON, TUE, WED, THU',

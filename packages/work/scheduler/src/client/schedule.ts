@@ -2,6 +2,7 @@
 import {
   applicationContext,
   defineModule,
+  isFromContext,
   type FromContext,
   type Module,
 } from '@settee/boot/internal'
@@ -68,14 +69,13 @@ export function schedule<Payload = void>(
   handler: Handler<Payload> | FromContext<Handler<Payload>>,
 ): Module {
   const job = jobOf(jobOrName)
-  if (
-    typeof options !== 'object' ||
-    (typeof handler !== 'function' && typeof handler?.create !== 'function')
-  ) {
+  if (typeof options !== 'object' || handler === undefined) {
     throw badOption(
       `write schedule('${job.name}', { cron: '0 2 * * *' }, handler), or pass {} for a job that is only enqueued`,
     )
   }
+  if (typeof handler !== 'function' && !isFromContext(handler))
+    throw badOption('the handler must be a function, or the result of fromContext()')
   const offer = buildOffer(job.name, options)
   const warning = describeAmbiguity(options.cron ?? '')
   // Use the process logger, because the warning is about the code and no log level should hide it.
