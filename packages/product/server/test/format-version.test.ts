@@ -90,6 +90,11 @@ test('an upgraded server can go back, and refuses new features, until an operato
 
   plane = await startControlPlane(t, current, options)
   for (let count = 0; count < 2; count++) assert.equal((await raise(plane)).version, 6)
+  const changes = await call<{ message: string }[]>(plane, 'GET /system/changes')
+  assert.deepEqual(
+    changes.slice(0, 2).map(({ message }) => message),
+    ['left the format version at 6, the newest', 'raised the format version to 6'],
+  )
   await plane.context.journal.snapshotAllStreams!()
   await plane.stop()
   await assert.rejects(startControlPlane(t, previous, options), {

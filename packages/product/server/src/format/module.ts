@@ -76,7 +76,10 @@ class FormatInstance implements FormatVersionSource {
       formatVersions.map((one) => ({ ...one, isCurrent: one.version === this.formatVersion })),
     show: () => this.#describe(),
     raise: async ({ force }, { describe }) => {
-      if (this.#hasRisen) return this.#describe()
+      if (this.#hasRisen) {
+        describe({ message: `left the format version at ${this.formatVersion}, the newest` })
+        return this.#describe()
+      }
       const obstacles = this.#wait.obstacles.filter(({ kind }) => kind === 'old' || !force)
       if (obstacles.length > 0) {
         const causes = obstacles.map(({ message }) => message).join('. Also, ')
