@@ -187,6 +187,27 @@ test('an answer that is not from a control plane is reported with its status', a
   }
 })
 
+test('a missing route names another release as a possible cause, and a missing object does not', async (t) => {
+  const endings = {
+    'there is nothing at /api/v1/format/version':
+      /version; check that the control plane, in a cluster its leader, runs Settee \d+\.\d+\.\d+ like this command$/m,
+    'there is no such thing': /there is no such thing$/m,
+  }
+  for (const [message, ending] of Object.entries(endings)) {
+    const body = JSON.stringify({ error: { code: 'SETTEE_HTTP_NOT_FOUND', message } })
+    const url = await serveAnswers(t, (_, response) => response.writeHead(404).end(body))
+    assertMessage(await runSettee(['format', 'show', url]), 1, ending)
+  }
+})
+
+test('verify tells how to verify a backup, and does not advise to convert it', async (t) => {
+  const file = join(createTemporaryFolder(t), 'monday.settee')
+  await writeFile(file, Buffer.from('settee backup 1\n\0\0\0\xff', 'latin1'))
+  const ending =
+    /:2: .* binary files do; if it is text, save it as UTF-8\. .* run settee restore FILE --verify$/m
+  assertMessage(await runSettee(['verify', file]), 1, ending)
+})
+
 test('registry show lists the services if several match a short name', async (t) => {
   const services = ['a.Stock:1.0@bolt', 'a.Stock:2.0@bolt', 'a.Stocks:1.0@bolt']
   const url = await serveAnswers(t, ({ url: asked }, response) => {

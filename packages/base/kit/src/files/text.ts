@@ -81,17 +81,24 @@ export function decodeText(bytes: Uint8Array, origin: string): string {
     text = new TextDecoder(encoding, { fatal: true }).decode(bytes)
   } catch {
     const lossyText = new TextDecoder(encoding).decode(bytes)
-    const line = lineAt(lossyText, lossyText.indexOf('\uFFFD'))
-    throw badEncoding(origin, line, `is not ${encoding} (it may be GBK or Latin-1)`)
+    refuseZeroByte(lossyText, origin)
+    throw badFile(
+      `${origin}:${lineAt(lossyText, lossyText.indexOf('\uFFFD'))}`,
+      `the text is not ${encoding} (it may be GBK or Latin-1); save it as UTF-8`,
+    )
   }
-  const zeroAt = text.indexOf('\0')
-  if (zeroAt === -1) return text
-  const problem = 'has a zero byte, as UTF-16 without a byte order mark and binary files do'
-  throw badEncoding(origin, lineAt(text, zeroAt), problem)
+  refuseZeroByte(text, origin)
+  return text
 }
 
-function badEncoding(origin: string, line: number, problem: string): Error {
-  return badFile(`${origin}:${line}`, `the text ${problem}; save it as UTF-8`)
+/** Saving a binary file as UTF-8 would destroy it, so the advice has a condition. */
+function refuseZeroByte(text: string, origin: string): void {
+  const zeroAt = text.indexOf('\0')
+  if (zeroAt === -1) return
+  throw badFile(
+    `${origin}:${lineAt(text, zeroAt)}`,
+    'the text has a zero byte, as UTF-16 without a byte order mark and binary files do; if it is text, save it as UTF-8',
+  )
 }
 
 function lineAt(text: string, offset: number): number {

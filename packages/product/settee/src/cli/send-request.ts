@@ -7,7 +7,7 @@ import {
   type AppContext,
 } from '@settee/boot/internal'
 import { cliError } from '@settee/boot/internal/cli'
-import { messageOf, systemClock, type Secret } from '@settee/kit/internal'
+import { messageOf, release, systemClock, type Secret } from '@settee/kit/internal'
 
 export interface Target {
   readonly urls: string
@@ -96,7 +96,11 @@ function refusalError(url: string, verb: string, response: Response, message?: s
   const { status } = response
   if (status === 502 && verb !== 'GET') return unansweredError(`the leader behind ${url}`)
   const text = message ?? `${describeForeignAnswer(url, response)}; ${foreignAnswerAdvice}`
-  return cliError('SETTEE_CLI_REFUSED', text, { details: { status } })
+  // A follower forwards requests, so during a rolling upgrade the leader's release decides.
+  const advice = text.startsWith('there is nothing at /api/')
+    ? `; check that the control plane, in a cluster its leader, runs Settee ${release} like this command`
+    : ''
+  return cliError('SETTEE_CLI_REFUSED', text + advice, { details: { status } })
 }
 
 /** After these errors, the request cannot have reached a server. */

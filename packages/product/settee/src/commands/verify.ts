@@ -66,7 +66,9 @@ function readExport(file: string): unknown {
   try {
     return resolveLiterals(readDataFile(file).fields)
   } catch (error) {
-    throw verificationError(messageOf(error))
+    throw verificationError(
+      `${messageOf(error)}. FILE must come from settee export-changes; for a backup, run settee restore FILE --verify`,
+    )
   }
 }
 
