@@ -42,7 +42,7 @@ export const alertMessages = defineMessages(
     'change.test': '向每个 Webhook 发送了测试消息',
   },
   translateCatalog(observeCatalog, {
-    'alerts.noData': '{condition} 没有数据',
+    'alerts.noData': '没有数据：{condition}',
     'alerts.moreSeries': '另有 {count} 个序列满足条件',
     'alerts.rulesUnchecked': '无法检查规则：{error}',
     'alerts.incidentsUnreadable': '无法读取模块“{module}”的待处理事件：{error}',
