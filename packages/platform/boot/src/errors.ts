@@ -9,7 +9,8 @@ export const bootErrors = {
   SETTEE_BOOT_BAD_OPTION: { retryable: false, summary: 'An option has an invalid value.' },
   SETTEE_BOOT_BAD_MODULE: {
     retryable: false,
-    summary: 'A module was added twice or after the start, or lacks a handler of its contract.',
+    summary:
+      'A module was added twice or after the start, lacks a handler of its contract, or has a hook that nothing calls.',
   },
   SETTEE_BOOT_MISSING_DEPENDENCY: {
     retryable: false,

@@ -396,6 +396,18 @@ describe('a process', () => {
       message: 'the module "counter" has no handler for count',
     })
   })
+
+  test('refuses a module that reports its failure through a hook that nothing calls', async () => {
+    const bank = defineModule({
+      name: 'bank',
+      summary: '',
+      create: () => ({ trouble: () => 'down' }),
+    })
+    await assert.rejects(createApp({ name: 'test' }).use(bank).start(), {
+      code: 'SETTEE_BOOT_BAD_MODULE',
+      message: /rename it to notReadyReason/,
+    })
+  })
 })
 
 test('a module whose timeline fails gets an entry, and the events of the others still appear', async (t) => {

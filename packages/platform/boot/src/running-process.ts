@@ -29,6 +29,7 @@ import {
   createControlPlaneAddresses,
   type ControlPlaneAddresses,
 } from './control-plane-addresses.ts'
+import { checkInstance } from './check-instance.ts'
 import { bootError } from './errors.ts'
 import { LeaderModules } from './leader-modules.ts'
 import { measureJournal } from './metrics.ts'
@@ -133,7 +134,7 @@ export class RunningProcess implements RunningApp {
     try {
       for (const module of this.#options.modules) {
         const create = () => module.create(this.#contextOf(module), this.#settings.of(module))
-        checkHandlers(module, this.#processModules.create(module, create))
+        checkInstance(module, this.#processModules.create(module, create))
       }
       this.#startup.addChecks(
         this.modules.flatMap(({ instance }) => instance.readinessChecks ?? []),
@@ -396,17 +397,6 @@ function readNotReadyReason(instance: ModuleInstance): string | undefined {
   }
 }
 
-function checkHandlers({ name, api }: Module, { handlers }: ModuleInstance): void {
-  const missingMethod = Object.keys(api?.methods ?? {}).find(
-    (method) => typeof (handlers as Readonly<Record<string, unknown>>)?.[method] !== 'function',
-  )
-  if (missingMethod === undefined) return
-  throw bootError(
-    'SETTEE_BOOT_BAD_MODULE',
-    `the module "${name}" has no handler for ${missingMethod}`,
-  )
-}
-
 /**
  * Refuses to start if the journal has streams that no module has opened, because state must never
  * be lost when a module was left out by mistake.
@@ -416,6 +406,6 @@ function refuseUnclaimedStreams(streams: readonly string[]): void {
   throw bootError(
     'SETTEE_BOOT_FORGOTTEN_STATE',
     `the journal holds state of ${streams.join(', ')}, which does not run here; add the module, or ` +
-      'start with another folder, or run the newer release of Settee if one has written it',
+      'run the newer release of Settee if one has written it',
   )
 }
