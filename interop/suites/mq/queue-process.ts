@@ -25,7 +25,7 @@ await answerLines<{ topic: string; group: string; maxAttempts: number; service: 
   createToken: ({ service }) => access.createToken(service).token,
   allowOnly: ({ topic, service }) =>
     access.setRules({ topics: { [topic]: { send: [service], consume: [service] } } }, topic),
-  doors: () => Object.fromEntries(app.listeners.map(({ name, address }) => [name, address])),
+  listeners: () => Object.fromEntries(app.listeners.map(({ name, address }) => [name, address])),
   subscribe: ({ topic, group, maxAttempts }) =>
     broker.admin.subscribe(topic, group, { maxAttempts, minBackoffMs: 250 }),
   replay: ({ topic, group }) => broker.admin.seek(topic, group, 'replayed', 0),

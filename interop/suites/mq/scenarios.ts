@@ -168,7 +168,7 @@ export const scenarios: Scenarios = {
 
   async 'to and from Settee'(fixture) {
     const back = fixture.next()
-    const { http } = (await fixture.operate('doors')) as { http: string }
+    const { http } = (await fixture.operate('listeners')) as { http: string }
     const seen = Promise.withResolvers<Message>()
     const doubling = consume(
       topic<{ cents: number }>(fixture.topic),

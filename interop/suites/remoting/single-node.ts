@@ -38,7 +38,7 @@ export class SingleNode extends SetteeServer {
         '--remoting.check-after=1s',
       ),
     )
-    const listeners = (await queue.request('doors'))['value'] as Record<string, string>
+    const listeners = (await queue.request('listeners'))['value'] as Record<string, string>
     return new SingleNode(stack, queue, `127.0.0.1:${port}`, listeners['http']!)
   }
 
