@@ -135,3 +135,15 @@ test('a transaction of 0.3.0 is refused with advice, and one of the last release
   assert.match(await run(older.path), advice)
   assert.equal(await run(last.path), 'committed\n')
 })
+
+test('a worker of 0.3.0 is refused with advice, and one of the last release runs its job', async (t) => {
+  using folder = createTemporaryFolder()
+  await using server = await startServer(rootDirectory, folder.path)
+  const program = `
+    import { createApp, schedule } from 'settee'
+    const report = schedule('report', { fixedRateMs: 1000 }, () => console.log('reported'))
+    await createApp({ name: 'shop' }).use(report).start({ argv: ['--url=${server.url}'] })`
+  const start = (cwd: string) => startNode(t, ['--input-type=module', '--eval', program], { cwd })
+  await start(older.path).waitFor(advice, 'output')
+  await start(last.path).waitFor(/^reported$/m)
+})

@@ -257,6 +257,18 @@ describe('with a registry', () => {
     assert.equal(await waiting, 'a')
   })
 
+  test('a provider that advertises another port asks for proofs that expire', async (t) => {
+    const registry = await startRegistry(t)
+    const announced = Promise.withResolvers<string>()
+    join(t, registry, 'observer').subscribe('test.Who:1.0@DEFAULT', ([url]) => {
+      if (url !== undefined) announced.resolve(url)
+    })
+    const server = createServer(t, { registry: join(t, registry, 'a'), advertise: '127.0.0.1:1' })
+    server.serve(contract, { who: () => 'a' })
+    await server.start()
+    assert.match(await announced.promise, /^127\.0\.0\.1:1\?.*&proofs=2&/)
+  })
+
   test('if the registry is unreachable, the error of a call says so', async (t) => {
     const gone = createRegistryServer({ port: 0 })
     await gone.start()

@@ -17,7 +17,6 @@ import type { Worker } from './worker.ts'
 
 export interface Owner extends Pick<EagerApi, 'finish'> {
   readonly worker: Worker
-  /** Resolves with undefined if the scheduler does not know the request. */
   request(request: EagerRequest): Promise<EagerResponse>
   /** @param hasFailed whether the handler has run in vain. */
   forget(run: LocalRun, hasFailed: boolean): void

@@ -26,7 +26,7 @@ import type { HistoryLink } from '../histories/client/link.ts'
 /** A request that times out rejects with SETTEE_JOB_UNREACHABLE or SETTEE_JOB_UNCONFIRMED. */
 export class FrameLink implements Link {
   readonly #caller: JobCaller
-  #longLink: Promise<HistoryLink> | undefined
+  #historyLink: Promise<HistoryLink> | undefined
 
   constructor(options: CallerOptions) {
     this.#caller = new JobCaller(protocol, options)
@@ -109,9 +109,9 @@ export class FrameLink implements Link {
   }
 
   #histories(): Promise<HistoryLink> {
-    this.#longLink ??= import('../histories/client/link.ts').then(
+    this.#historyLink ??= import('../histories/client/link.ts').then(
       ({ HistoryLink }) => new HistoryLink(this.#caller),
     )
-    return this.#longLink
+    return this.#historyLink
   }
 }

@@ -2,6 +2,7 @@
  * The requests of worker-api.ts as Bolt exchanges. Each may be repeated if its response is lost.
  */
 import { defineProtocol, exchange } from '@settee/bolt/internal'
+import { findReleaseRefusal } from '@settee/kit/internal'
 import {
   flag,
   list,
@@ -13,7 +14,7 @@ import {
   type Field,
 } from '@settee/kit/internal/fields'
 import type { ByteReader } from '@settee/wire/internal'
-import { jobErrors } from '../errors.ts'
+import { jobError, jobErrors } from '../errors.ts'
 import {
   enqueueVerdicts,
   maxHandlers,
@@ -72,6 +73,9 @@ export const profile: Field<Profile> = {
   },
   read(reader) {
     const fields = profileFields.read(reader)
+    // Every worker since 0.4.0 sends both flags.
+    if ((reader as ByteReader).remaining < 2)
+      throw jobError('SETTEE_JOB_REFUSED', findReleaseRefusal('this worker', '0.3.0')!)
     flag.read(reader)
     flag.read(reader)
     if ((reader as ByteReader).remaining === 0) return fields
@@ -156,7 +160,7 @@ const note = struct<Note>({
   linesBefore: uint,
   lines: list(struct({ at: clampedUint, text }), maxNoteLines),
 })
-/** A checkpoint has the long form if it has `effects`. */
+/** The checkpoint of a workflow has `effects`, and that of a saga has none. */
 const lastCheckpoint: Field<Outcome['checkpoint']> = {
   write(writer, value) {
     form.write(writer, value?.effects ? 'workflow' : value ? 'saga' : 'none')

@@ -214,6 +214,6 @@ export class Durables {
 
 /** Whether a checkpoint fits into a journal record. */
 export function fitsInRecord(checkpoint: WorkflowCheckpoint): boolean {
-  // The long form can have texts that the command `save` cannot encode.
+  // The checkpoint of a workflow can have texts that the command `save` cannot encode.
   return !('effects' in checkpoint) && lengthOfEntries(checkpoint.entries) <= maxEntriesLength
 }

@@ -53,8 +53,8 @@ export function openWorkflow(
   const run = head && decideRun(state, origin, head)
   const ended =
     fields.generation === undefined ? releaseId(state, origin.job, origin.key) : undefined
-  if (run === undefined) return addLong(state, origin, fields)
-  const firing = addLong(
+  if (run === undefined) return addWorkflowFiring(state, origin, fields)
+  const firing = addWorkflowFiring(
     state,
     { ...origin, payload: removeRunHead(origin.payload) },
     {
@@ -74,7 +74,11 @@ export function inheritSignalIds(signalIds: readonly number[]): readonly number[
   return signalIds.length > 2 * keptSignalIds ? signalIds.slice(-keptSignalIds) : signalIds
 }
 
-function addLong(state: State, origin: Origin, fields: Partial<WorkflowHistory>): WorkflowFiring {
+function addWorkflowFiring(
+  state: State,
+  origin: Origin,
+  fields: Partial<WorkflowHistory>,
+): WorkflowFiring {
   const { job, cause, key, payload, at } = origin
   const { entries = [], signals = [], signalIds = [] } = fields
   historyStateOf(state)
@@ -214,7 +218,7 @@ export function reopen(state: State, content: Content<'reopen'>): number {
   state.reports.withdraw({ family: familyOf(job), key, firing: previousId })
   const payload = items[0]!.text
   const origin = { job, cause: 'person', key, payload, trace, at: 0, priority: 0 } as const
-  const firing = addLong(state, origin, {
+  const firing = addWorkflowFiring(state, origin, {
     generation,
     parent,
     summary,
