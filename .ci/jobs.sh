@@ -4,12 +4,12 @@ seed=${SEED:-$((RANDOM * 1000 + 1))}
 
 job_releases() {
   long_tests releases/ settee/test/install/
-  on_plain_machine 'plain init' npm run test:system -- settee/test/install/init
+  on_plain_machine 'plain init' npm run test:long -- settee/test/install/init
   run site npm run docs:site
 }
 
 job_command() {
-  long_tests $(git ls-files 'packages/product/settee/*.long.test.ts' ':!*/install/*')
+  long_tests $(git ls-files 'packages/product/settee/*.long.test.ts' ':!*/install/*') nestjs/test/
 }
 
 job_server() {
@@ -55,7 +55,8 @@ job_databases() {
   long_tests interop/
   export DATABASE_MYSQL_FLAVOUR=mariadb
   step_integration
-  run 'bank on MariaDB' npm run test:long -- dbproxy/test/bank
+  run 'long tests on MariaDB' \
+    npm run test:long -- dbproxy/test/{bank,move} settee/test/{check-database,check-tables,instances-mysql}
 }
 
 job_kubernetes() {

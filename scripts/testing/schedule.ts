@@ -24,7 +24,7 @@ const defaultSeconds = { unit: 0.2, other: 1 } as const
  * The length in seconds after which a shared process gets no further file. Shorter jobs repeat
  * their set-up more often, and longer ones leave a core idle at the end.
  */
-const sharedJobSeconds: Readonly<Record<string, number>> = { unit: 20, browser: 90, install: 600 }
+const sharedJobSeconds: Readonly<Record<string, number>> = { unit: 20, browser: 90 }
 const packageJobSeconds = 60
 
 interface Job {

@@ -19,7 +19,6 @@ test('the path of a file decides its tier and whether it has its own process', (
   )
   assert.equal(sharedProcessOf('releases/test/a.test.ts', ''), 'releases')
   assert.equal(sharedProcessOf('packages/g/a/test/browser/a.integration.test.ts', ''), 'browser')
-  assert.equal(sharedProcessOf('packages/g/a/test/install/a.test.ts', ''), 'install')
   assert.equal(sharedProcessOf('packages/g/a/test/install/a.long.test.ts', ''), undefined)
   assert.equal(
     sharedProcessOf(scenario, '// covers: a\n// Needs its own process: why\n'),

@@ -22,8 +22,8 @@ export function tierOf(file: string): Tier {
 
 /**
  * Files with the same result share processes, and with them what is costly to set up: the loaded and
- * optimized modules, Chromium, or the packed product. The result is `unit`, `browser`, `install` or
- * the folder of a package, and undefined for a file that gets its own process.
+ * optimized modules, or Chromium. The result is `unit`, `browser` or the folder of a package,
+ * and undefined for a file that gets its own process.
  */
 export function sharedProcessOf(file: string, text: string): string | undefined {
   const tier = tierOf(file)
@@ -31,7 +31,6 @@ export function sharedProcessOf(file: string, text: string): string | undefined 
   if (/^\/\/ Needs its own process: /m.test(text)) return undefined
   if (tier === 'unit') return 'unit'
   if (file.includes('/test/browser/')) return 'browser'
-  if (file.includes('/test/install/')) return 'install'
   return /^(packages\/[^/]+\/)?[^/]+/.exec(file)![0]
 }
 

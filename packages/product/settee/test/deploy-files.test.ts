@@ -21,7 +21,7 @@ const claims: Readonly<Record<string, string>> = {
     '{runtime-hook.js,runtime/{deployment,lockstore,pubsub,statestore}.yaml}',
   [`${here}/deploy-tools.integration.test.ts`]:
     '{compose.yaml,systemd/settee.service,helm/kustomize-values.yaml,monitoring/pod-monitor.yaml,{kubernetes,runtime,sidecar}/kustomization.yaml,{kubernetes,runtime}/network.yaml,kubernetes/nodes.yaml}',
-  [`${here}/monitoring.integration.test.ts`]:
+  [`${here}/monitoring.long.test.ts`]:
     'monitoring/{dashboard.json,rules.yaml,rules.test.yaml,scrape.yaml}',
   [`${mesh}/example-pod.test.ts`]: 'sidecar/{deployment,mesh}.yaml',
   [`${mesh}/example-pod.long.test.ts`]: 'sidecar/run.sh',

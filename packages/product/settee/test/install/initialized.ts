@@ -1,4 +1,4 @@
-/** Runs `settee init` once for all files of a process, because it builds and packs the checkout. */
+/** Runs `settee init` in a temporary folder, which builds and packs the checkout. */
 import { join } from 'node:path'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
@@ -9,8 +9,6 @@ const parent = createTemporaryFolder(untilExit)
 /** Its folder `vendor` gets the tarball that `npm pack` makes in the root. */
 export const projectFolder = join(parent, 'my-shop')
 
-let ended: Promise<Ended> | undefined
-
-export function initOnce(): Promise<Ended> {
-  return (ended ??= runSettee(['init', 'my-shop'], { cwd: parent }))
+export function initProject(): Promise<Ended> {
+  return runSettee(['init', 'my-shop'], { cwd: parent })
 }

@@ -12,7 +12,7 @@ const suites = {
   'the admin API and targets': ['src/admin/*.test.ts', 'src/server/targets.system.test.ts'],
   "RocketMQ's protocols": ['../rocketmq/src/{grpc,remoting}/server/*.test.ts'],
   'the scenarios': ['../rocketmq/test/scenarios.smoke.test.ts'],
-  'killed and paused nodes': ['test/replication-kill.test.ts'],
+  'killed and paused nodes': ['test/replication-kill.long.test.ts'],
 }
 
 export function testSuitesOnDatabase(url: string): void {

@@ -7,7 +7,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { anyPorts, start, startSettee, type Ended } from '../process.ts'
-import { initOnce, projectFolder as project } from './initialized.ts'
+import { initProject, projectFolder as project } from './initialized.ts'
 import { createScratch } from './project.ts'
 
 const parent = createScratch()
@@ -39,7 +39,7 @@ test('an interrupted init leaves no partly written project', async () => {
 })
 
 test('init writes a project and prints the next two commands', async () => {
-  const ended = await initOnce()
+  const ended = await initProject()
   assertFine(ended)
   assert.match(
     ended.stdout,

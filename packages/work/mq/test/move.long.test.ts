@@ -1,4 +1,4 @@
-/** Moving the messages of a running cluster. The kills are in the long test. */
+/** Moving the messages of a running cluster. */
 import assert from 'node:assert/strict'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { before, suite, test } from 'node:test'
 import { until } from '@settee/test-support/until'
 import { anyPorts } from '../process.ts'
-import { initOnce, projectFolder } from './initialized.ts'
+import { initProject, projectFolder } from './initialized.ts'
 import {
   assertDemoPasses,
   createScratch,
@@ -33,7 +33,7 @@ const entries = ['', '/testing', '/seata', '/table', ...listEntries().map((name)
   .filter((name) => !/^settee\/(observe\/opentelemetry|nestjs)/.test(name))
 
 before(async () => {
-  const { code, stderr } = await initOnce()
+  const { code, stderr } = await initProject()
   assert.equal(code, 0, stderr)
   project.write({ 'import-each.mjs': importEach })
   await project.run('npm', 'install', '--prefix=.', tarball)
