@@ -59,6 +59,10 @@ function formatWithoutHelm(document: Document): string {
     // kustomization.yaml sets the repository and the tag.
     document.setIn([...container, 'image'], 'settee')
   }
-  visit(document, { Scalar: (_key, scalar) => void delete scalar.type })
+  visit(document, {
+    Scalar: (_key, scalar) => {
+      delete scalar.type
+    },
+  })
   return document.toString({ lineWidth: 0, singleQuote: true })
 }

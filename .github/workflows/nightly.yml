@@ -33,7 +33,7 @@ jobs:
           - server
     container:
       # The checks install Debian's packages, and create network namespaces.
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init --privileged
       env:
         # The checkout belongs to the runner's user, and the container runs as root.
@@ -48,7 +48,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           cache: false
       - uses: mamba-org/setup-micromamba@v2
         with:

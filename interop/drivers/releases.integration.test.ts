@@ -107,7 +107,9 @@ async function commitAndRollBack(kind: TestDatabase['kind'], open: Open): Promis
   await database.query(`INSERT INTO account VALUES ${ids.map((id) => `(${id}, 0)`).join()}`)
   const { host, port, user, password, name } = database
   const run = open({ host, port, user, password, database: name }, (pool) =>
-    pools.adopt(pool, async () => void (await pool.end())),
+    pools.adopt(pool, async () => {
+      await pool.end()
+    }),
   )
   const refusal = new Error('refused')
   const purchase = (id: number): Promise<void> =>

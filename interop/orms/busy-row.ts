@@ -19,7 +19,9 @@ export async function checkBusyRow(tx: Tx, orm: BusyOrm, database: TestDatabase)
     (await database.query("SELECT money FROM account WHERE owner = 'Ann'"))[0]!['money']
   const take = (amount: number): Promise<unknown> =>
     retryOnLockConflict(() =>
-      orm.transaction(async (local) => void (await orm.add(local, -amount))),
+      orm.transaction(async (local) => {
+        await orm.add(local, -amount)
+      }),
     )
 
   const purchases = Array.from({ length: 8 }, () =>
@@ -40,9 +42,11 @@ export async function checkBusyRow(tx: Tx, orm: BusyOrm, database: TestDatabase)
       await take(50)
       const { promise, resolve } = Promise.withResolvers<void>()
       const attempt = () =>
-        Promise.resolve(orm.transaction(async (local) => void (await orm.add(local, -2)))).finally(
-          resolve,
-        )
+        Promise.resolve(
+          orm.transaction(async (local) => {
+            await orm.add(local, -2)
+          }),
+        ).finally(resolve)
       others = outside(() => tx.run({ name: 'second' }, () => retryOnLockConflict(attempt)))
       await promise
       throw new Error('the other service refused')

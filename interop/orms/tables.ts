@@ -69,7 +69,9 @@ export function testTables(tool: string, push: Push): void {
       servers = {
         mariadb,
         postgres,
-        stop: async () => void (await Promise.all([mariadb.stop(), postgres.stop()])),
+        stop: async () => {
+          await Promise.all([mariadb.stop(), postgres.stop()])
+        },
       }
     })
     after(() => servers?.stop())

@@ -50,8 +50,12 @@ export async function startZooKeeper(): Promise<ZooKeeperServer> {
       const children = Object.entries(await jvm.request('list', { path }))
       return children.map(([name, node]) => ({ name, ...(node as object) }) as ZooKeeperNode)
     },
-    expire: async (session) => void (await jvm.request('expire', { session })),
-    stop: async () => void (await jvm.request('stop')),
+    expire: async (session) => {
+      await jvm.request('expire', { session })
+    },
+    stop: async () => {
+      await jvm.request('stop')
+    },
     async start({ keepsData }) {
       if (!keepsData) generation += 1
       await start(port)

@@ -93,7 +93,9 @@ export async function startControlPlane(
     output: () => output,
     isRunning: () => isRunning(child),
     stop,
-    [Symbol.asyncDispose]: async () => void (await stop('SIGKILL')),
+    [Symbol.asyncDispose]: async () => {
+      await stop('SIGKILL')
+    },
   }
 }
 

@@ -1,7 +1,7 @@
 /** Compares `settee access check` with what the listeners do, under generated rule files. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createProbes, probeFlags, startListeners, type Probe } from './support/access-probes.ts'
 import { AccessSite, sharedToken } from '../../packages/product/server/test/support/access-site.ts'
 
@@ -66,7 +66,10 @@ test('access check says what every listener does', async (t) => {
 
   await compare([{}])
   const mode = fc.constantFrom('enforce', 'monitor')
-  const samples = fc.sample(fc.tuple(ruleFile, ruleFile, mode), { seed: 1, numRuns: roundCount })
+  const samples = await fc.sample(fc.tuple(ruleFile, ruleFile, mode), {
+    seed: 1,
+    numRuns: roundCount,
+  })
   for (const [first, second, secondMode] of samples)
     await compare([first, { ...second, mode: secondMode }])
   const oneSided = [...outcomes].filter(([, seen]) => seen.size < 2).map(([listener]) => listener)

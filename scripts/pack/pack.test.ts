@@ -107,6 +107,6 @@ test('every package is built when it is packed, and names the oldest supported N
   for (const { directory, manifest } of readPackages()) {
     const { scripts, engines } = manifest as unknown as Record<string, Record<string, string>>
     assert.equal(scripts?.['prepack'], 'node ../../../scripts/lifecycle.js', directory)
-    assert.equal(engines?.['node'], manifest.name === 'settee' ? '>=20' : '>=24.10', directory)
+    assert.equal(engines?.['node'], manifest.name === 'settee' ? '>=20' : '>=26.10', directory)
   }
 })

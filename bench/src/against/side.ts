@@ -41,7 +41,9 @@ export async function startSide(
   const ownServer = usesShop ? undefined : await startServer(stack, project, journalFlags)
   const argv = [`--url=${ownServer?.url}`, '--log.level=warn', '--observe.traces=false']
   // The application shuts down while its server and database still run.
-  stack.defer(async () => void (application.isRunning() && (await application.ask('stop'))))
+  stack.defer(async () => {
+    if (application.isRunning()) await application.ask('stop')
+  })
   const setup = { argv: ownServer ? argv : [], databaseUrl: database?.url ?? '' }
   const shop = await application.ask<Operations['shop']>('start', setup)
   const server = ownServer ?? shop!.server

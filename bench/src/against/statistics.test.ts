@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { criticalT, estimateRatio, judge, type Pair } from './statistics.ts'
 
 const runCount = 2000
 
+const range = fc.noBias(fc.integer({ min: 1, max: 2 ** 30 }))
+const samples = await fc.sample(range, { seed: 66, numRuns: runCount * 8 * 6 })
+
 /** Runs of 8 starts. The machine's speed varies for both sides, and each process has its own luck. */
 function simulateRuns(factor: number, luckDeviation: number): Pair[][] {
-  const range = fc.noBias(fc.integer({ min: 1, max: 2 ** 30 }))
-  const uniforms = fc.sample(range, { seed: 66, numRuns: runCount * 8 * 6 })
+  const uniforms = [...samples]
   const uniform = (): number => uniforms.pop()! / 2 ** 30
   const noise = (deviation: number): number =>
     Math.exp(deviation * Math.sqrt(-2 * Math.log(uniform())) * Math.cos(2 * Math.PI * uniform()))

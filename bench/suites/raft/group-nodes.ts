@@ -32,7 +32,9 @@ export async function startGroupNodes(setup: Setup, groupCount: number): Promise
   const members = await findAddresses()
   const module = new URL('group-process.ts', import.meta.url)
   const running = new Set<NodeProcess>()
-  setup.stack.defer(async () => void (await Promise.all([...running].map((node) => node.stop()))))
+  setup.stack.defer(async () => {
+    await Promise.all([...running].map((node) => node.stop()))
+  })
 
   async function start(name: string): Promise<NodeProcess> {
     const options = JSON.stringify({ name, members, dir: join(setup.dir, name) })

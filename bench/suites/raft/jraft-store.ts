@@ -104,6 +104,6 @@ async function connectBolt(stack: AsyncDisposableStack, address: string): Promis
   const timing = { clock: systemClock, wheel: new TimerWheel({ clock: systemClock }) }
   let peer!: BoltPeer
   const createPeer = (connection: Connection) => (peer = new BoltPeer({ connection, ...timing }))
-  void new Connection(socket, frameLength, createPeer, {})
+  new Connection(socket, frameLength, createPeer, {})
   return peer
 }

@@ -84,7 +84,7 @@ export const system: System = {
       open.resolve(peer)
       return peer
     }
-    void new Connection(socket, frameLength, handle)
+    new Connection(socket, frameLength, handle)
     const peer = await open.promise
     return (done) => peer.call(new EchoCall(done))
   },

@@ -73,7 +73,9 @@ async function startPool({ stack, project }: Setup): Promise<Calls> {
 /** It sends a string, which is cloned faster than a buffer. */
 function startWorker({ stack }: Setup): Calls {
   const worker = new Worker(new URL('echo-worker.ts', import.meta.url))
-  stack.defer(async () => void (await worker.terminate()))
+  stack.defer(async () => {
+    await worker.terminate()
+  })
   const text = String(body)
   let finish: (error?: Error) => void
   worker.on('message', (echo) => finish(echo === text ? undefined : new Error('a wrong echo')))

@@ -7,7 +7,13 @@ if (url.startsWith('redis:')) {
   const { Worker } = await import('bullmq')
   // The peer's guide recommends 100 to 300.
   const options = { connection: { url, enableAutoPipelining: true }, concurrency: 256 }
-  await new Worker('call', async () => void count++, options).waitUntilReady()
+  await new Worker(
+    'call',
+    async () => {
+      count++
+    },
+    options,
+  ).waitUntilReady()
 } else {
   const { PgBoss } = await import('pg-boss')
   const boss = await new PgBoss({

@@ -6,7 +6,11 @@ let count = 0
 const delaysMs = { mass: [] as number[], beside: [] as number[] }
 const takenDelaysMs: number[][] = []
 const options = { workerConcurrency: 1024 }
-const app = createApp({ name: 'bench' }).use(schedule('call', options, () => void count++))
+const app = createApp({ name: 'bench' }).use(
+  schedule('call', options, () => {
+    count++
+  }),
+)
 for (const [name, delays] of Object.entries(delaysMs)) {
   // The clock truncates to whole ms, so this rounds up.
   app.use(

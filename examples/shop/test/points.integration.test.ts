@@ -20,7 +20,9 @@ test('the Python service does each phase once, and its audit finds wrong points'
   const [path, port] = [join(folder, 'points.sqlite'), await freePort()]
   const env = { ...process.env, APP_PORT: String(port) }
   const python = spawn('python3', [script, path], { env, stdio: 'inherit' })
-  resources.defer(async () => void (python.kill() && (await once(python, 'exit'))))
+  resources.defer(async () => {
+    if (python.kill()) await once(python, 'exit')
+  })
   const url = `http://127.0.0.1:${port}`
   await until(() =>
     fetch(`${url}/pid`).then(

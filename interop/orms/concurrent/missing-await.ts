@@ -12,7 +12,10 @@ export async function checkMissingAwait(setup: Setup, open: OpenLibrary): Promis
   const write = Object.values(open.writes)[0]!
   const forms: Record<string, Write<unknown>> = { ...open.writes }
   for (const [name, transaction] of Object.entries(open.transactions))
-    forms[name] = (_, id) => transaction(async (local) => void (await write(local, id)))
+    forms[name] = (_, id) =>
+      transaction(async (local) => {
+        await write(local, id)
+      })
   const committed: string[] = []
   for (const [index, [name, form]] of Object.entries(forms).entries()) {
     if (delayedForms.includes(name)) continue

@@ -61,7 +61,9 @@ function pick<Value>(values: readonly Value[], index: number): Value {
 function localWritesOf(open: OpenLibrary): Named<Write<unknown>>[] {
   const write = Object.values(open.writes)[0]!
   const savepoints: Write<unknown> = async (local, id) => {
-    await open.nest(local, async (inner) => void (await write(inner, id)))
+    await open.nest(local, async (inner) => {
+      await write(inner, id)
+    })
     // InnoDB keeps a gap lock for an undone INSERT, on which neighbours would deadlock.
     const undone = async (inner: unknown): Promise<void> => {
       await open.rowsOf(inner, `DELETE FROM entry WHERE id = ${id + 1}`)
@@ -76,7 +78,10 @@ function formsOf(open: OpenLibrary): Named<Write<unknown>>[] {
   const local = Object.entries(open.transactions).flatMap(([form, transaction]) =>
     localWritesOf(open).map(([name, write]): Named<Write<unknown>> => [
       `${name} in ${form}`,
-      (_, id) => transaction(async (db) => void (await write(db, id))),
+      (_, id) =>
+        transaction(async (db) => {
+          await write(db, id)
+        }),
     ]),
   )
   return [...Object.entries({ ...open.writes, ...open.standaloneWrites }), ...local]

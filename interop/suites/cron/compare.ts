@@ -60,7 +60,7 @@ async function compare(
 ): Promise<void> {
   const isQuartz = peer.startsWith('Quartz')
   const lists = {
-    'drawn expressions': drawQuestions(isQuartz, isQuartz ? 5000 : 1000),
+    'drawn expressions': await drawQuestions(isQuartz, isQuartz ? 5000 : 1000),
     'changes of the clock': askAroundChanges(isQuartz),
   }
   for (const [name, questions] of Object.entries(lists)) {

@@ -2,7 +2,7 @@
  * The queries for all engines: random expressions in zones without clock changes, simple ones
  * around them.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { clockChanges } from '../../../packages/work/scheduler/test/support/time/timing.ts'
 import type { Question } from './engines.ts'
 
@@ -54,13 +54,13 @@ function expressionsOf(isQuartz: boolean): Words {
   return isQuartz ? fc.oneof(six, joined(' ', six, fieldOf(2026, 2040, false))) : five
 }
 
-export function drawQuestions(isQuartz: boolean, count: number): Question[] {
+export function drawQuestions(isQuartz: boolean, count: number): Promise<Question[]> {
   const questions = fc.record({
     cron: expressionsOf(isQuartz),
     timeZone: fc.constantFrom('UTC', 'Asia/Shanghai', 'Asia/Kathmandu'),
     after: fc.integer({ min: 1_770_000_000, max: 1_900_000_000 }).map((second) => second * 1000),
   })
-  return fc.sample(questions, { seed: 1, numRuns: count, unbiased: true })
+  return fc.sample(fc.noBias(questions), { seed: 1, numRuns: count })
 }
 
 export function askAroundChanges(isQuartz: boolean): Question[] {

@@ -30,7 +30,9 @@ export function createBank(poolOf: () => Pool): Record<string, (request: never) 
   }
 
   return {
-    createTables: async () => void (await poolOf().query(schema)),
+    createTables: async () => {
+      await poolOf().query(schema)
+    },
     async start({ argv }: { argv: string[] }) {
       const methods = { award: () => '', describe: () => 'local', erase() {} }
       const handlers = fromContext((ctx) => {

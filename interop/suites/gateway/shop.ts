@@ -41,7 +41,9 @@ export function createShop(poolOf: () => pg.Pool): Record<string, (request: neve
   let ctx: AppContext
   let workload: Workload
   return {
-    createTables: async () => void (await poolOf().query(schema)),
+    createTables: async () => {
+      await poolOf().query(schema)
+    },
     async start({ argv }: { argv: string[] }) {
       const app = createApp({ name: 'order' })
         .use(consume(bankReceipts, (receipt) => void received.push(receipt)))

@@ -99,10 +99,11 @@ async function play(report: Report, peer: Peer, dir: string, home: string): Prom
   const shared = await startQueueFixture('queue')
   await shared.producer
   const checks = wanted.map(([title, scenario], i) => {
-    const run = async () =>
-      void (await scenario(
+    const run = async () => {
+      await scenario(
         title in restartScenarios ? await startQueueFixture(`queue-${i}`) : shared.next(),
-      ))
+      )
+    }
     return report.group(name).check(title, run, scenarioLimitMs)
   })
   await Promise.all(checks)

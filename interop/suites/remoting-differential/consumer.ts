@@ -122,8 +122,10 @@ export class Consumer {
   async writeOffset(side: Side, queue: Queue, commitOffset: number, waits = false): Promise<void> {
     if (this.subscription.kind === 'broadcast') return
     const fields = { ...this.#fieldsOf(queue), commitOffset }
-    if (waits || side === 'rocketMq')
-      return void (await this.client.call(side, 'writeOffset', fields))
+    if (waits || side === 'rocketMq') {
+      await this.client.call(side, 'writeOffset', fields)
+      return
+    }
     this.client.oneWay(side, 'writeOffset', fields)
     await this.client.call(side, 'clusterInfo', {})
   }

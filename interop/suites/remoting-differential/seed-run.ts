@@ -50,10 +50,9 @@ export class SeedRun {
         .pull()
         .then(() => this.#groupOf(step).handle(step.pattern)),
     pullDuringSend: (step) =>
-      this.#groupOf(step).pullDuring(
-        this.#queueOf(step),
-        async () => void (await this.#actions.send(step)),
-      ),
+      this.#groupOf(step).pullDuring(this.#queueOf(step), async () => {
+        await this.#actions.send(step)
+      }),
     commit: (step) => this.#groupOf(step).commit(),
     join: (step) => this.#groupOf(step).join(),
     leave: (step) => this.#groupOf(step).leave(step.member, step.isCrash),

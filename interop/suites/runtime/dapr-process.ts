@@ -104,7 +104,9 @@ await answerLines<Request>({
     const { id, components } = await client.metadata.get()
     return { id, components: components.map(({ name }) => name) }
   },
-  invokeBinding: async ({ data }) => void (await client.binding.send('mail', 'create', data)),
+  invokeBinding: async ({ data }) => {
+    await client.binding.send('mail', 'create', data)
+  },
   async query({ sql, params }) {
     const result = await client.binding.send('db', 'query', '', { sql, params })
     return protocol === 'GRPC'

@@ -95,10 +95,11 @@ await answerLines<Request>({
     const onClose = console.error
     client.configuration.subscribe({ storeName: store, appId, keys: [key], onData, onClose })
   },
-  invokeBinding: async ({ data }) =>
-    void (await client.binding.invoke({
+  invokeBinding: async ({ data }) => {
+    await client.binding.invoke({
       name: 'mail',
       operation: 'create',
       data: JSON.stringify(data),
-    })),
+    })
+  },
 })

@@ -30,5 +30,11 @@ export function forkApplication(
     await exited
     return child.exitCode
   }
-  return { endLoad, stop, [Symbol.asyncDispose]: async () => void (await stop('SIGKILL')) }
+  return {
+    endLoad,
+    stop,
+    [Symbol.asyncDispose]: async () => {
+      await stop('SIGKILL')
+    },
+  }
 }

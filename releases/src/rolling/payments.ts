@@ -46,7 +46,9 @@ function createBank(pool: pg.Pool, application: string) {
     (kind: string, { id, token }: Reference, isHeld = false) =>
     async (step: Step<unknown>): Promise<void> => {
       const insert = 'INSERT INTO payment_effects VALUES ($1, $2, $3, $4)'
-      await once(step, async (db) => void (await db.query(insert, [id, kind, token, application])))
+      await once(step, async (db) => {
+        await db.query(insert, [id, kind, token, application])
+      })
       while (isHeld && (await isOnHold(kind)))
         await sleep(pollMs, undefined, { signal: step.signal })
     }

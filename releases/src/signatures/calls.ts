@@ -1,5 +1,5 @@
 /** Compares the signatures of functions, methods and constructors. Parameters are never bivariant. */
-import { TypeFlags } from 'typescript/unstable/sync'
+import { TypeFlags } from 'typescript/sync'
 import {
   below,
   differ,

@@ -4,7 +4,7 @@
  * and it rejects each class with a private member, each unique symbol, and each new member of an
  * object that a program only passes on.
  */
-import { TypeFlags, type Type } from 'typescript/unstable/sync'
+import { TypeFlags, type Type } from 'typescript/sync'
 import {
   below,
   compareEitherWay,

@@ -1,5 +1,5 @@
 /** What the rules that compare two types share. */
-import type { Type } from 'typescript/unstable/sync'
+import type { Type } from 'typescript/sync'
 import type { TypeReader } from './type-reader.ts'
 
 /**

@@ -3,7 +3,7 @@
  * the context. A handle may gain a required member. Any other input may not, because a program
  * builds it.
  */
-import type { Type } from 'typescript/unstable/sync'
+import type { Type } from 'typescript/sync'
 import type { TypeReader } from './type-reader.ts'
 
 /** Settee returns objects of these types too, but the manual tells programs to write their own. */

@@ -5,7 +5,7 @@ import {
   type TupleType,
   type Type,
   type TypeReference,
-} from 'typescript/unstable/sync'
+} from 'typescript/sync'
 import { compareOverloads } from './calls.ts'
 import {
   below,

@@ -1,7 +1,7 @@
 /** Loads released declarations and today's sources into one compiler, and pairs their exports. */
 import { symlinkSync, writeFileSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { API, SymbolFlags, type Checker, type Symbol, type Type } from 'typescript/unstable/sync'
+import { API, SymbolFlags, type Checker, type Symbol, type Type } from 'typescript/sync'
 import { createTemporaryFolder, readJson } from '../releases.ts'
 import { compilerOptions, entriesFile } from './emit.ts'
 
@@ -50,7 +50,7 @@ export function openProgram(
     JSON.stringify({ compilerOptions: { ...compilerOptions, noEmit: true }, files }),
   )
   const api = stack.adopt(new API({ cwd: folder }), (opened) => opened.close())
-  const { checker } = api.updateSnapshot({ openProjects: [config] }).getProject(config)!
+  const { checker } = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config)!
 
   function listExports(release: string): ExportPair[] {
     const entries = entriesOf(release)

@@ -1,9 +1,5 @@
 /** Reads the structure of types. Each question to the compiler crosses a pipe, so answers are kept. */
-import {
-  SyntaxKind,
-  type ConstructorDeclaration,
-  type ParameterDeclaration,
-} from 'typescript/unstable/ast'
+import { SyntaxKind, type ConstructorDeclaration, type ParameterDeclaration } from 'typescript/ast'
 import {
   ObjectFlags,
   SignatureKind,
@@ -14,7 +10,7 @@ import {
   type Signature,
   type Symbol,
   type Type,
-} from 'typescript/unstable/sync'
+} from 'typescript/sync'
 
 export interface Member {
   readonly type: Type
@@ -75,7 +71,7 @@ export class TypeReader {
 
   readonly constraintOf = cached(
     (type): Type =>
-      this.checker.getConstraintOfTypeParameter(type) ?? this.checker.getUnknownType(),
+      (type.isTypeParameter() ? type.getConstraint() : undefined) ?? this.checker.getUnknownType(),
   )
 
   readonly listKindOf = cached((type): 'array' | 'tuple' | 'none' => {

@@ -3,7 +3,7 @@
  * named variants, and may gain more of them, such as a new state or error code; it must not gain a
  * value of another kind, such as `undefined`.
  */
-import { TypeFlags, type Type } from 'typescript/unstable/sync'
+import { TypeFlags, type Type } from 'typescript/sync'
 import { differ, findClosest, type Comparer, type Difference, type Pair } from './difference.ts'
 import type { TypeReader } from './type-reader.ts'
 

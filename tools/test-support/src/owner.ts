@@ -19,7 +19,10 @@ const exitActions: (() => unknown)[] = []
 /** Runs `action` when `owner` ends, before the actions that were added earlier. */
 export function onCleanUp(owner: Owner | SyncOwner, action: () => unknown): void {
   if (owner instanceof DisposableStack) return owner.defer(action)
-  if (owner !== untilExit) return stackOf(owner).defer(async () => void (await action()))
+  if (owner !== untilExit)
+    return stackOf(owner).defer(async () => {
+      await action()
+    })
   if (exitActions.length === 0) process.once('exit', runExitActions)
   exitActions.unshift(action)
 }

@@ -31,10 +31,10 @@ export async function startApplication(
   const waiting = defineWorkflow('waiting', async (flow, input: { text: string; at: number }) => {
     begunCount++
     await (input.at > 0 ? flow.sleepUntil(input.at) : flow.waitFor(go))
-    await flow.step(
-      'next',
-      () => void (input.at > 0 ? timedIds.add(flow.id) : waiters.get(flow.id)?.()),
-    )
+    await flow.step('next', () => {
+      if (input.at > 0) timedIds.add(flow.id)
+      else waiters.get(flow.id)?.()
+    })
   })
   const argv = [`--url=${urls.join(',')}`, '--log.level=error', '--observe.traces=false']
   const app = createApp({ name: 'bench' }).use(orchestrate(waiting))

@@ -116,7 +116,9 @@ export class StepCounter {
 
   async #start(postgresPort: number): Promise<void> {
     const stack = this.#stack
-    const onRequest = (): void => void this.#httpRequestCount++
+    const onRequest = (): void => {
+      this.#httpRequestCount++
+    }
     subscribe('undici:request:create', onRequest)
     stack.defer(() => void unsubscribe('undici:request:create', onRequest))
     stack.defer(() => this.#frames.restore())

@@ -41,7 +41,12 @@ export async function runTestSet(report: Report, { all }: TestSetOptions): Promi
   const packages = await installPip(target, `anthunder==${anthunderVersion}`)
   await using home = await mkdtempDisposable(join(tmpdir(), 'settee-sidecar-'))
   await using stack = new AsyncDisposableStack()
-  const scope: Scope = { after: (cleanUp) => stack.defer(async () => void (await cleanUp())) }
+  const scope: Scope = {
+    after: (cleanUp) =>
+      stack.defer(async () => {
+        await cleanUp()
+      }),
+  }
   if (!isIsolated()) {
     const words = [process.argv[1]!, 'mesh', 'registration']
     const run = async (): Promise<void> => assert.equal(await runIsolated(words), 0)

@@ -11,7 +11,9 @@ export const nacosPeers: readonly PeerKind[] = sdks.map((sdk) => {
   let startCount = 0
   return {
     name: `${sdk.name} ${sdk.version}`,
-    build: async () => void (await prepareNaming(sdk, 'peer')),
+    build: async () => {
+      await prepareNaming(sdk, 'peer')
+    },
     async start(nodes) {
       const program = await (await prepareNaming(sdk, `peer-${++startCount}`))()
       try {

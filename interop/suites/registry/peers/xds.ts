@@ -39,7 +39,9 @@ const pollIntervalMs = 100
 /** Envoy reports no changes, so its admin API is polled; a list that lasts under 100 ms may be missed. */
 export const envoyPeer: PeerKind = {
   name: `Envoy ${versions.Envoy}`,
-  build: async () => void (await installEnvoy()),
+  build: async () => {
+    await installEnvoy()
+  },
   async start(nodes) {
     await using starting = new AsyncDisposableStack()
     const envoy = await startEnvoy(starting, { addresses: nodes.map(({ xds }) => xds) })
@@ -78,13 +80,17 @@ export const envoyPeer: PeerKind = {
 
 export const proxylessGrpcPeer: PeerKind = {
   name: `grpc-js-xds ${versions['grpc-js-xds']}`,
-  build: async () => void (await installGrpcJs()),
+  build: async () => {
+    await installGrpcJs()
+  },
   async start(nodes) {
     const program = await startGrpc('grpc-js-xds', { addresses: nodes.map(({ xds }) => xds) })
     const toMetadata = ({ fields }: GrpcStruct): Metadata =>
       Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, value.stringValue]))
     return {
-      subscribe: async (name) => void (await program.request('subscribe', { name })),
+      subscribe: async (name) => {
+        await program.request('subscribe', { name })
+      },
       async readLists(name) {
         const { value } = await program.request('readAssignments', { name })
         return (value as unknown as Assignment<GrpcStruct>[]).map((one) => toList(one, toMetadata))

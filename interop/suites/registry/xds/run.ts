@@ -168,8 +168,12 @@ async function checkChanges(
     const release = await fixture.hold(provider)
     await fixture.api('/registry/pause', {})
     const stopped = provider.stop()
-    stack.defer(async () => void (await Promise.all([release(), stopped])))
-    stack.defer(async () => void (await fixture.api('/registry/resume', {})))
+    stack.defer(async () => {
+      await Promise.all([release(), stopped])
+    })
+    stack.defer(async () => {
+      await fixture.api('/registry/resume', {})
+    })
     return await withoutFailures(callers, () => reachShare(callers, 'added', 50, 50))
   })
 }

@@ -20,7 +20,9 @@ export async function checkSetteeRestart({ checks, jvm }: Fixture): Promise<void
   const restart = async (): Promise<string> => {
     await using stack = new AsyncDisposableStack()
     const providers = [await startProvider(), await startProvider()]
-    stack.defer(async () => void (await Promise.all(providers.map(({ server }) => server.stop()))))
+    stack.defer(async () => {
+      await Promise.all(providers.map(({ server }) => server.stop()))
+    })
     const ports = providers.map(({ port }) => port)
     // By default, Dubbo tries to reconnect only once a minute.
     const reconnects = { heartbeat: '1000', 'dubbo.application.least-reconnect-duration': '200' }

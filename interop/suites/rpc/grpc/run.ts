@@ -53,7 +53,9 @@ function controlPython(program: JavaProgram): Peer {
   return {
     serve: async (tls) => textIn(await program.request('serve', tls && { tls }), 'address'),
     call: async (plan) => (await program.request('call', plan)) as unknown as Outcome,
-    cancel: async () => void (await program.request('cancel')),
+    cancel: async () => {
+      await program.request('cancel')
+    },
     listEvents: async () => (await program.request('listEvents'))['events'] as string[],
     stop: () => program.stop(),
   }

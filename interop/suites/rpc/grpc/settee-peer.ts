@@ -28,7 +28,9 @@ export function createSetteePeer(): Peer {
     call: (plan) => makeCall(plan, (abort = new AbortController()).signal),
     cancel: async () => abort.abort(),
     listEvents: async () => events,
-    stop: async () => void (await Promise.all(servers.map((server) => server.stop()))),
+    stop: async () => {
+      await Promise.all(servers.map((server) => server.stop()))
+    },
   }
 }
 

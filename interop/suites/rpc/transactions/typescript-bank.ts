@@ -145,7 +145,10 @@ export class TypeScriptBank {
   async #prepare(account: string, options: { addresses: string[] }): Promise<void> {
     const holds = client(this.#ctx, contracts.defineHolds('Java', this.#seataVersion), options)
     const hold = { account, cents: 10n }
-    if (this.#seataVersion !== '1.8.0') return void (await holds.prepare({ caller: null, ...hold }))
+    if (this.#seataVersion !== '1.8.0') {
+      await holds.prepare({ caller: null, ...hold })
+      return
+    }
     const prepare = remoteTcc(this.tx, {
       name: 'java-remote-hold',
       fence: true,

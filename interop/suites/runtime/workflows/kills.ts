@@ -118,7 +118,10 @@ async function startProcesses(stack: AsyncDisposableStack) {
     const [program, ...words] = commands[role]
     const started = startProcess(stack, program!, words, { stdio: 'pipe' })
     processes.set(role, started)
-    if (role === 'worker') return void (await started.waitFor(/"ready"/))
+    if (role === 'worker') {
+      await started.waitFor(/"ready"/)
+      return
+    }
     const isReady = () =>
       fetch(role === 'server' ? `${url}/ready` : `${api}/healthz`).then(
         ({ ok }) => ok,

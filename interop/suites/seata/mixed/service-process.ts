@@ -24,10 +24,14 @@ for (const database of JSON.parse(databases) as ServiceDatabase[]) {
   const poolOptions = { host, port, user, password, database: name }
   if (kind === 'postgres') {
     const pool = atPostgres(tx, new pg.Pool(poolOptions), atOptions)
-    runners.set(key, async (statement) => void (await pool.query(statement)))
+    runners.set(key, async (statement) => {
+      await pool.query(statement)
+    })
   } else {
     const pool = atMysql(tx, mysql.createPool(poolOptions), atOptions)
-    runners.set(key, async (statement) => void (await pool.query(statement)))
+    runners.set(key, async (statement) => {
+      await pool.query(statement)
+    })
   }
 }
 

@@ -126,8 +126,9 @@ function openSetteeClient({ address, postgres, mariadb }: Fixture) {
       runWithXid(xid, () =>
         Promise.all([postgresPool.query(insertSql(xid)), mariadbPool.query(insertSql(xid))]),
       ),
-    [Symbol.asyncDispose]: async () =>
-      void (await Promise.all([tx.close(), postgresPool.end(), mariadbPool.end()])),
+    [Symbol.asyncDispose]: async () => {
+      await Promise.all([tx.close(), postgresPool.end(), mariadbPool.end()])
+    },
   }
 }
 

@@ -7,8 +7,8 @@
  * point loads must get such APIs from a default import or from `process.getBuiltinModule`.
  */
 
-/** The first version with `DatabaseSync.setAuthorizer`; the same as "engines" in the manifests. */
-const [oldestMajor, oldestMinor] = [24, 10]
+/** The same as "engines" in the manifests. */
+const [oldestMajor, oldestMinor] = [26, 10]
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
 if (major < oldestMajor || (major === oldestMajor && minor < oldestMinor)) {

@@ -1,7 +1,7 @@
 /** Writer and reader together: what one writes, the other reads back, and never more. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isSetteeError } from '@settee/kit'
 import { ByteReader } from './byte-reader.ts'
 import { ByteWriter, type Long } from './byte-writer.ts'
@@ -59,8 +59,8 @@ const fields: fc.Arbitrary<Field> = fc.oneof(
   })),
 )
 
-test('any fields come back as they were written, from any arena size and place in a chunk', () => {
-  fc.assert(
+test('any fields come back as they were written, from any arena size and place in a chunk', async () => {
+  await fc.assert(
     fc.property(fc.array(fields), fc.nat(64), fc.nat(9), (written, initialBytes, margin) => {
       const writer = new ByteWriter(initialBytes)
       for (const field of written) field.write(writer)
@@ -75,8 +75,8 @@ test('any fields come back as they were written, from any arena size and place i
   )
 })
 
-test('a frame truncated anywhere is a typed error, even if the chunk continues after it', () => {
-  fc.assert(
+test('a frame truncated anywhere is a typed error, even if the chunk continues after it', async () => {
+  await fc.assert(
     fc.property(fc.array(fields, { minLength: 1 }), fc.nat(), (written, cut) => {
       const writer = new ByteWriter()
       for (const field of written) field.write(writer)

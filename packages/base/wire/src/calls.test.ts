@@ -90,7 +90,7 @@ async function converse(maxPendingCalls?: number): Promise<Conversation> {
     peer: socket,
     async read(count) {
       const got = Promise.withResolvers<string[]>()
-      void new Connection(socket, testFrameLength, () => ({
+      new Connection(socket, testFrameLength, () => ({
         onFrame(reader) {
           reader.skip(4)
           const text = reader.utf8(reader.remaining)

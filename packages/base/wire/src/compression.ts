@@ -1,23 +1,4 @@
-/** What `node:zlib` lacks for decompression: LZ4, and a check of Zstandard frames. */
-
-/**
- * Throws if the frame (RFC 8878) is truncated. Without this check, Node 24.10 would return the
- * readable part and report no error.
- */
-export function checkZstdBlocks(body: Uint8Array): void {
-  const input = Buffer.from(body.buffer, body.byteOffset, body.length)
-  const flags = input.readUInt8(4)
-  const hasWindowByte = (flags & 32) === 0
-  const sizeBytes = [hasWindowByte ? 0 : 1, 2, 4, 8][flags >> 6]!
-  let at = 5 + Number(hasWindowByte) + [0, 1, 2, 4][flags & 3]! + sizeBytes
-  for (let isLast = false; !isLast;) {
-    const blockHeader = input.readUIntLE(at, 3)
-    isLast = (blockHeader & 1) === 1
-    // A block of type 1 is one byte that is repeated.
-    at += 3 + (((blockHeader >> 1) & 3) === 1 ? 1 : blockHeader >> 3)
-  }
-  if (at > input.length) throw new Error('the frame is cut off')
-}
+/** Decodes LZ4, which `node:zlib` lacks, with the same limit on the output. */
 
 /** The error code with which `node:zlib` reports that `maxOutputLength` is exceeded. */
 const tooLargeCode = 'ERR_BUFFER_TOO_LARGE'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createContext, runInContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bytes, flag, list, struct, text, uint, type Field } from '@settee/kit/internal/fields'
 import { ByteReader, ByteWriter } from './internal.ts'
 
@@ -15,7 +15,7 @@ function encode<Value>(field: Field<Value>, value: Value): string {
 const decode = <Value>(field: Field<Value>, hex: string) =>
   field.read(new ByteReader(Buffer.from(hex, 'hex')))
 
-it('every value survives a round trip', () => {
+it('every value survives a round trip', async () => {
   const field = list(struct({ uint, text, flag, bytes }))
   const one = fc.record(
     {
@@ -26,7 +26,7 @@ it('every value survives a round trip', () => {
     },
     { noNullPrototype: true },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(one), (all) => assert.deepEqual(decode(field, encode(field, all)), all)),
     { seed: 1 },
   )
@@ -48,9 +48,12 @@ it('a struct accepts any names, also where generating code is forbidden', (t) =>
   check()
 })
 
-it('a short text is decoded the same, whichever were decoded before it', () => {
+it('a short text is decoded the same, whichever were decoded before it', async () => {
   const byte = fc.constantFrom(0x61, 0x62, 0xc3, 0xa9, 0xe9, 0xfd)
-  for (const sample of fc.sample(fc.array(byte, { maxLength: 4 }), { seed: 1, numRuns: 5000 })) {
+  for (const sample of await fc.sample(fc.array(byte, { maxLength: 4 }), {
+    seed: 1,
+    numRuns: 5000,
+  })) {
     const chunk = Buffer.from(sample)
     assert.equal(new ByteReader(chunk).utf8(chunk.length), chunk.toString())
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { FrameSplitter, type FrameLength } from './frame-splitter.ts'
 import { encodeTestFrames, testFrameLength } from '../test/support/protocol.ts'
 
@@ -14,8 +14,8 @@ function collect(): { splitter: FrameSplitter; bodies: string[] } {
 }
 
 describe('frame splitter', () => {
-  test('delivers the frames of a stream however it is split into chunks', () => {
-    fc.assert(
+  test('delivers the frames of a stream however it is split into chunks', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.string({ maxLength: 9000 }), { maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1, maxLength: 40 }),

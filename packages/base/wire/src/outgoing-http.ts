@@ -63,7 +63,10 @@ function toResponse(response: IncomingMessage): Response {
       if (value === undefined) controller.close()
       else controller.enqueue(value)
     },
-    cancel: () => void (response.complete ? response.resume() : response.destroy()),
+    cancel: () => {
+      if (response.complete) response.resume()
+      else response.destroy()
+    },
   })
   return new Response(body, { status, headers })
 }

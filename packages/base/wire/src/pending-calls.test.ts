@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { PendingCalls } from './pending-calls.ts'
 
 describe('pending calls', () => {
@@ -18,8 +18,8 @@ describe('pending calls', () => {
     assert.equal(calls.get(1), slow)
   })
 
-  test('behave like a map from id to call', () => {
-    fc.assert(
+  test('behave like a map from id to call', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.oneof(fc.constant('add'), fc.nat(400)), { maxLength: 600 }),
         fc.integer({ min: 0, max: 0xffff_ffff }),

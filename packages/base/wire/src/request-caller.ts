@@ -67,7 +67,9 @@ export function callersOfSocket(access: Access, socket: Socket): ConnectionCalle
   if (known !== undefined) return known
   const callers = new ConnectionCallers(originOf(socket).certificate, () => {
     if (socket.destroyed) return
-    const stop = access.onChange(() => void (callers.isRevoked(access) && socket.destroy()))
+    const stop = access.onChange(() => {
+      if (callers.isRevoked(access)) socket.destroy()
+    })
     socket.once('close', stop)
   })
   callersBySocket.set(socket, callers)

@@ -27,7 +27,10 @@ function createKeepingClock() {
     counts.timers++
     return {
       cancel: () => (aliveTimers.delete(timer), timer.cancel()),
-      keepAlive: (isOn) => void (isOn ? aliveTimers.add(timer) : aliveTimers.delete(timer)),
+      keepAlive: (isOn) => {
+        if (isOn) aliveTimers.add(timer)
+        else aliveTimers.delete(timer)
+      },
     }
   }
   return { clock: { ...clock, after }, aliveTimers, counts }

@@ -45,7 +45,16 @@ export function createSharedRegistry(ctx: AppContext): Shared<RpcRegistry> {
     await value.close()
     await copies?.flush()
   }
-  return { value, instance: { start: async () => void (await loading), stop, notReadyReason } }
+  return {
+    value,
+    instance: {
+      start: async () => {
+        await loading
+      },
+      stop,
+      notReadyReason,
+    },
+  }
 }
 
 /** Lists a sidecar as the only provider of every service. */

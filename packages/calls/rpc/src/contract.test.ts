@@ -32,7 +32,7 @@ describe('a contract', () => {
       const text: string = await client.balanceOf('ada')
       // @ts-expect-error: no such method
       await client.credit({ user: 'ada', amount: 5 })
-      return void [nothing, text]
+      return [nothing, text]
     }
     assert.equal(typeof use, 'function')
   })

@@ -98,7 +98,7 @@ test('a client filter sees all attempts as one call, and a server filter only va
 test("a typed filter changes the request and the result, but not the caller's object", async (t) => {
   const double: FilterOf<Offered> = async (call, next) => {
     // @ts-expect-error: the request is typed only after the method is known.
-    void call.request?.count
+    const _count = call.request?.count
     if (call.method !== 'reserve') return next(call)
     call.request.count *= 2
     const { left } = await next(call)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isSetteeError } from '@settee/kit'
 import { ByteWriter } from '@settee/wire/internal'
 import {
@@ -41,8 +41,8 @@ const dialectOf = fc.constantFrom(...dialects)
 const int32 = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 })
 const timeout = fc.nat(2 ** 31 - 1)
 
-test('a request survives a round trip in every dialect', () => {
-  fc.assert(
+test('a request survives a round trip in every dialect', async () => {
+  await fc.assert(
     fc.property(
       dialectOf,
       int32,
@@ -68,8 +68,8 @@ test('a request survives a round trip in every dialect', () => {
   )
 })
 
-test('a response survives a round trip in every dialect', () => {
-  fc.assert(
+test('a response survives a round trip in every dialect', async () => {
+  await fc.assert(
     fc.property(dialectOf, int32, fc.nat(0x7fff), fc.uint8Array(), (dialect, id, status, value) => {
       const codec = createBytesCodec(11)
       const template = createResponseTemplate({ codec, className, dialect })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isSetteeError } from '@settee/kit'
 import { ByteWriter } from '@settee/wire/internal'
 import {
@@ -111,7 +111,7 @@ for (const [name, map] of broken) {
   })
 }
 
-test('a header map survives a round trip', () => {
+test('a header map survives a round trip', async () => {
   const entries = fc.uniqueArray(fc.tuple(fc.string({ unit: 'binary' }), fc.string()), {
     selector: ([key]) => key,
     maxLength: 20,
@@ -119,7 +119,7 @@ test('a header map survives a round trip', () => {
   const writer = new ByteWriter()
   const encoder = new FrameEncoder()
   const frame = new BoltFrame()
-  fc.assert(
+  await fc.assert(
     fc.property(entries, fc.nat(20), (headers, staticCount) => {
       writer.reset()
       const template = createRequestTemplate({

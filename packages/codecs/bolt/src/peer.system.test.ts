@@ -87,7 +87,7 @@ async function openSocket(port: number): Promise<Socket> {
 async function openPeer(port: number, clock: Clock, options: Options = {}): Promise<BoltPeer> {
   const socket = await openSocket(port)
   let peer: BoltPeer
-  void new Connection(socket, frameLength, (connection) => {
+  new Connection(socket, frameLength, (connection) => {
     peer = createPeer(connection, clock, options)
     return peer
   })

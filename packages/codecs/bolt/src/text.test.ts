@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { internedSecret, TextCache } from './text.ts'
 
-test('a cached name always matches its bytes', () => {
+test('a cached name always matches its bytes', async () => {
   // Two slots, so that names collide all the time.
   const cache = new TextCache(2)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 40 }), fc.nat(5), (name, offset) => {
       const bytes = Buffer.concat([Buffer.alloc(offset), Buffer.from(name), Buffer.alloc(3)])
       const expected = Buffer.from(name).toString()

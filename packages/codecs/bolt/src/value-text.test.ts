@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { createContext, runInContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isSetteeError } from '@settee/kit'
 import { readValue, writeJson, writeValue } from './value-text.ts'
 
@@ -39,7 +39,7 @@ describe('between Settee peers', () => {
     })
   }
 
-  test('any combination of these values survives a round trip', () => {
+  test('any combination of these values survives a round trip', async () => {
     const mixtures = fc.anything({
       withBigInt: true,
       withDate: true,
@@ -48,7 +48,7 @@ describe('between Settee peers', () => {
       maxDepth: 4,
       key: fc.oneof(fc.string(), fc.constantFrom('$date', '$object', '~', '__proto__', 'then')),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(mixtures, (value) => {
         assert.deepStrictEqual(sent(value), withoutUndefined(value))
       }),

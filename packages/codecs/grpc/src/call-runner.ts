@@ -68,7 +68,10 @@ export class CallRunner implements MessageReceiver {
     const [call, method] = [this.#call, this.#method!]
     call.endReceiving()
     call.hold(0)
-    if (call.isFinished) return void this.#running.count--
+    if (call.isFinished) {
+      this.#running.count--
+      return
+    }
     try {
       if (request === undefined) throw grpcError('INTERNAL', 'the request has no complete message')
       if (!('unary' in method))

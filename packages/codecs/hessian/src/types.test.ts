@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ByteWriter } from '@settee/wire/internal'
 import {
   decodeHessian,
@@ -27,7 +27,7 @@ function writeAs(value: unknown, type: JavaType): void {
   new HessianWriter(new ByteWriter(), 'dubbo').write(value, type, 'request')
 }
 
-test('every value of a type survives a round trip, and an untyped one keeps the bytes', () => {
+test('every value of a type survives a round trip, and an untyped one keeps the bytes', async () => {
   const text = fc.string({
     unit: fc.integer({ min: 0, max: 0xffff }).map((code) => String.fromCharCode(code)),
   })
@@ -61,7 +61,7 @@ test('every value of a type survives a round trip, and an untyped one keeps the 
     },
     { noNullPrototype: true },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...dialects), row, (dialect, value) => {
       const bytes = encodeHessian(value, dialect, Row)
       assert.deepEqual(decodeHessian(bytes, dialect, Row), value)

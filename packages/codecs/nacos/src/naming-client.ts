@@ -100,7 +100,9 @@ export class NacosNamingClient extends NacosClient {
       this.#onChanged(service)
       await done
     }
-    const refresh = (): void => void (service.registrations.has(key) && this.#onChanged(service))
+    const refresh = (): void => {
+      if (service.registrations.has(key)) this.#onChanged(service)
+    }
     return { acknowledged: acknowledgement.promise, withdraw, refresh }
   }
 
@@ -111,7 +113,11 @@ export class NacosNamingClient extends NacosClient {
     service.listeners.add(key)
     queueMicrotask(() => service.listeners.has(key) && service.instances && key(service.instances))
     this.#onChanged(service)
-    return { close: () => void (service.listeners.delete(key) && this.#onChanged(service)) }
+    return {
+      close: () => {
+        if (service.listeners.delete(key)) this.#onChanged(service)
+      },
+    }
   }
 
   /** Nacos removes the instances of a connection when it closes. */

@@ -4,7 +4,7 @@ import { request } from 'node:http'
 import { test, type TestContext } from 'node:test'
 import { GrpcClient } from '@settee/grpc'
 import { createManualClock, messageOf, Secret } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { StoredConfig } from './configs.ts'
 import { NacosConfigClient } from './internal.ts'
 import { Login } from './login.ts'
@@ -55,13 +55,13 @@ async function start(t: TestContext, { port = 0, password = 'right' } = {}) {
   return { server, clock, events, lines, documents, connect, post }
 }
 
-test('a payload is read as it was written', () => {
+test('a payload is read as it was written', async () => {
   const text = fc.string({ unit: 'grapheme', size: 'medium' })
   const holds = fc.property(text, text, (type, value) => {
     const payload = { type, body: { value }, headers: { [type]: value } }
     assert.deepEqual(decodePayload(encodePayload(payload)), payload)
   })
-  fc.assert(holds, { seed: 1 })
+  await fc.assert(holds, { seed: 1 })
 })
 
 test('a token survives a restart, but not its expiry or a change of password', () => {

@@ -115,7 +115,9 @@ export async function startNacosServer(options: NacosServerOptions): Promise<Nac
     serverOptions: { keepAliveTimeout },
     onRequest: (request, response) => void serveHttp(shared, request, response),
   })
-  const closePorts = async (): Promise<void> => void (await Promise.all([http.stop(), grpc.stop()]))
+  const closePorts = async (): Promise<void> => {
+    await Promise.all([http.stop(), grpc.stop()])
+  }
   const stop = (): Promise<void> => {
     for (const service of options.services) service.stop?.()
     return closePorts()

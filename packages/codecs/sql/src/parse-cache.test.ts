@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createParseCache } from './parse-cache.ts'
 
 test('a value comes back under its text and variant only', () => {
@@ -33,9 +33,9 @@ test('a value larger than an eighth of the cache is not stored, and its older en
   assert.deepEqual([cache.get('a'), cache.size, cache.bytes], [undefined, 0, 0])
 })
 
-test('after any sequence of calls, the size stays within the limit and the newest entries remain', () => {
+test('after any sequence of calls, the size stays within the limit and the newest entries remain', async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(30), fc.nat(900), fc.nat(2)))
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (asked) => {
       const cache = createParseCache<number>({ maxBytes: 8192 })
       let model: { key: string; value: number; bytes: number }[] = []

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { isSetteeError } from '@settee/kit'
 import { startMariadb, type DatabaseServer } from '@settee/databases/mariadb'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise'
 import {
   defaultMysqlMode,
@@ -166,7 +166,7 @@ for (const names of [
     const mode = await setMode(names)
     let compared = 0
     await fc.assert(
-      fc.asyncProperty(fc.array(literal, { minLength: 1, maxLength: 3 }), async (literals) => {
+      fc.property(fc.array(literal, { minLength: 1, maxLength: 3 }), async (literals) => {
         const sql = `SELECT ${literals.join(' ')} AS x`
         // A quote that closes early may let a semicolon out.
         if (isRefused(sql, mode) || parseMysql(sql, mode)[0]!.end < sql.length) return
@@ -200,7 +200,7 @@ for (const names of ['', 'ANSI_QUOTES', 'NO_BACKSLASH_ESCAPES']) {
     const mode = await setMode(names)
     let compared = 0
     await fc.assert(
-      fc.asyncProperty(severalTexts, async (sql) => {
+      fc.property(severalTexts, async (sql) => {
         if (isRefused(sql, mode)) return
         const statements = parseMysql(sql, mode)
         let results: unknown[]
@@ -293,7 +293,7 @@ for (const names of ['', 'PIPES_AS_CONCAT', 'HIGH_NOT_PRECEDENCE']) {
     const mode = await setMode(names)
     let compared = 0
     await fc.assert(
-      fc.asyncProperty(expressions, async (text) => {
+      fc.property(expressions, async (text) => {
         const sql = `SELECT ${text}`
         if (isRefused(sql, mode)) return
         let value: unknown

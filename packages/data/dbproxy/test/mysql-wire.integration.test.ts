@@ -8,7 +8,7 @@ import { createSecureContext } from 'node:tls'
 import { promisify } from 'node:util'
 import { until } from '@settee/test-support/until'
 import { createCertificate } from '@settee/wire/internal/secure'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import mariadb, { type ConnectionConfig } from 'mariadb'
 import mysql, { type ResultSetHeader } from 'mysql2/promise'
 import { command, encodeCounted, encodeUint } from '../src/mysql/wire/packets.ts'
@@ -381,7 +381,7 @@ test('a client may send one byte at a time', async () => {
 })
 
 test('garbage before and after the login does not affect other clients', async (t) => {
-  const garbage = fc.sample(fc.uint8Array({ minLength: 1, maxLength: 80, size: 'max' }), {
+  const garbage = await fc.sample(fc.uint8Array({ minLength: 1, maxLength: 80, size: 'max' }), {
     seed: 15,
     numRuns: 40,
   })

@@ -295,7 +295,9 @@ class LockClient {
     }
     extend(acquiredAtMs)
     // Timers do not run while the event loop is blocked, so the time is also checked directly.
-    const check = (): void => void (clock.monotonic() >= safeUntilMs && lose(failure))
+    const check = (): void => {
+      if (clock.monotonic() >= safeUntilMs) lose(failure)
+    }
     return { signal: controller.signal, check, stop }
   }
 }

@@ -16,7 +16,9 @@ test('a follower forwards, the leader answers only after the database, and a suc
   const url = new URL(database.url)
   let isPaused = false
   const relay = await startRelay(stack, Number(url.port), {
-    onConnection: ({ target }) => void (isPaused && target.pause()),
+    onConnection: ({ target }) => {
+      if (isPaused) target.pause()
+    },
   })
   const pauseResponses = (value: boolean): void => {
     isPaused = value

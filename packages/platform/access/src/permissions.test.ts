@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseDataFile, type AccessAction, type Caller } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { draftRules } from './core/draft.ts'
 import { findProblems, type RuleFile } from './core/rule-file.ts'
 import { RuleSet } from './core/rule-set.ts'
@@ -68,7 +68,7 @@ const pattern = fc.oneof(
 )
 const section = fc.dictionary(pattern, fc.record({ read: fc.subarray(['a', '*', '!a', 'b']) }))
 
-test('a key is decided like its family, and a range is refused if it could hold a refused key', () => {
+test('a key is decided like its family, and a range is refused if it could hold a refused key', async () => {
   const keys = fc.array(text(5), { minLength: 20, maxLength: 20 })
   const property = fc.property(section, keys, (lists, names) => {
     const [permissions, caller] = [compile({ state: lists, keys: lists }), callerOf('a')]
@@ -84,7 +84,7 @@ test('a key is decided like its family, and a range is refused if it could hold 
     )
     if (holdsRefused) assert.ok(permissions.getForRange('readKeys', { start, end }).check(caller))
   })
-  fc.assert(property, { seed: 1, numRuns: 200 })
+  await fc.assert(property, { seed: 1, numRuns: 200 })
 })
 
 test('a range beside a protected key is allowed', () => {
@@ -143,7 +143,7 @@ test('a draft has prefixes for keys and locks, and names as their users write th
   })
 })
 
-test('an enforced draft allows the keys and ranges that were served', () => {
+test('an enforced draft allows the keys and ranges that were served', async () => {
   const use = fc.tuple(fc.constantFrom('a', 'b', 'c'), text(5), fc.boolean())
   const property = fc.property(fc.array(use, { maxLength: 25, size: 'max' }), (uses) => {
     const countRefusals = (permissions: Permissions): number =>
@@ -164,5 +164,5 @@ test('an enforced draft allows the keys and ranges that were served', () => {
     assert.deepEqual(findProblems(draft), [])
     assert.equal(countRefusals(compile({ ...draft, mode: 'enforce' })), 0)
   })
-  fc.assert(property, { seed: 1, numRuns: 100 })
+  await fc.assert(property, { seed: 1, numRuns: 100 })
 })

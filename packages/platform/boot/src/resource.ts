@@ -150,7 +150,9 @@ function createShared<Value>(
       )
     }
   }
-  const stop = async (): Promise<void> => void (await definition.stop?.(value))
+  const stop = async (): Promise<void> => {
+    await definition.stop?.(value)
+  }
   return {
     name,
     resource,

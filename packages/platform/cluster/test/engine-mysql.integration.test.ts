@@ -29,7 +29,9 @@ test('a server that is demoted while connected is neither written to nor trusted
   await using fixture = new JournalFixture(server.url)
   const [{ engine, fence }, sql] = [await fixture.writer(), await fixture.sql()]
   await sql('SET GLOBAL read_only = ON')
-  fixture.defer(async () => void (await sql('SET GLOBAL read_only = OFF')))
+  fixture.defer(async () => {
+    await sql('SET GLOBAL read_only = OFF')
+  })
   assert.equal(await engine.append(fence, batchOf(origin, 'x')), false)
   assert.equal(await engine.beat(fence, 0, ''), false)
   await assert.rejects(engine.readLease(0), /no longer the primary/)

@@ -19,7 +19,11 @@ const otherJournal = { code: 'SETTEE_CLUSTER_OTHER_JOURNAL' }
 async function arrange(t: TestContext) {
   let whileAway: (() => Promise<unknown>) | undefined
   // Modules stop in reverse order, so this one stops when the node has left the journal.
-  const create = () => ({ stop: async () => void (await whileAway?.()) })
+  const create = () => ({
+    stop: async () => {
+      await whileAway?.()
+    },
+  })
   const app = createApp({ name: 'node' }).use([
     defineModule({ name: 'first', summary: '', create }),
     cluster,

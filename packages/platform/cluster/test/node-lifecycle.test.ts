@@ -47,10 +47,15 @@ function createFixture() {
         await probe.start()
         probe.runningCount++
       },
-      stop: async () => void probe.runningCount--,
+      stop: async () => {
+        probe.runningCount--
+      },
       handlers: {
         who: () => ctx.cluster!.self.id,
-        hang: () => new Promise<string>(() => void probe.hangCount++),
+        hang: () =>
+          new Promise<string>(() => {
+            probe.hangCount++
+          }),
       },
     }),
   })

@@ -25,7 +25,9 @@ export async function writeFileJournalGroup(dir: string, cut: JournalCut): Promi
   await log.open({
     onSnapshot() {},
     onRecord() {},
-    onDurable: (index) => void (index === log.stats().lastIndex && flush.resolve()),
+    onDurable: (index) => {
+      if (index === log.stats().lastIndex) flush.resolve()
+    },
     onFull: () => onFailed(journalError('SETTEE_JOURNAL_FULL', `the disk of ${dir} is full`)),
     onFailed,
   })

@@ -311,7 +311,10 @@ async function live(files: SimulatedFiles, random: Random, scenarios: Scenarios)
   const group = await unlessPowerFails(startGroup(files, { random }))
   const streams: Texts[] = []
   for (const name of names) {
-    if (group === undefined || isCut) return void counts.cutWhileStarting++
+    if (group === undefined || isCut) {
+      counts.cutWhileStarting++
+      return
+    }
     if (random.below(4) === 0) continue
     const stream = await unlessPowerFails(openStream(group, name))
     if (stream === undefined) continue

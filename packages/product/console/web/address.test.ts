@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fillAddress, readAddress } from './address.ts'
 
 const addresses: readonly (readonly [pattern: string, fields: object, address: string])[] = [
@@ -36,8 +36,8 @@ test('a broken escape is taken literally', () => {
   assert.deepEqual(readAddress('/transactions/:xid', '/transactions/%zz'), { xid: '%zz' })
 })
 
-test('any id survives a round trip through an address', () => {
-  fc.assert(
+test('any id survives a round trip through an address', async () => {
+  await fc.assert(
     fc.property(fc.string({ minLength: 1 }), fc.string({ minLength: 1 }), (xid, text) => {
       const address = fillAddress('/transactions/:xid', { xid, text })
       assert.deepEqual(readAddress('/transactions/:xid', address), { xid, text })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { freezeRows } from './still-rows.ts'
 
 interface Row {
@@ -26,7 +26,7 @@ test('a changed order makes the list outdated even without new rows', () => {
   assert.deepEqual({ newCount, isBehind }, { newCount: 0, isBehind: true })
 })
 
-test('no shown row moves, however the data changes', () => {
+test('no shown row moves, however the data changes', async () => {
   const rows = fc.uniqueArray(
     fc.record({
       key: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'),
@@ -34,7 +34,7 @@ test('no shown row moves, however the data changes', () => {
     }),
     { selector: keyOf },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(rows, fc.array(rows), (first, updates) => {
       let shown: readonly Row[] = first
       for (const newest of updates) {

@@ -48,7 +48,9 @@ async function see(...texts: readonly string[]): Promise<void> {
 /** Leaves the console before its control plane stops, so that the browser logs no failure. */
 async function open(stack: AsyncDisposableStack, url: string, address: string): Promise<void> {
   await openConsole(page, url, address)
-  stack.defer(async () => void (await page.goto('about:blank')))
+  stack.defer(async () => {
+    await page.goto('about:blank')
+  })
 }
 
 function writeComponents(dir: string, functionFile: string): string {

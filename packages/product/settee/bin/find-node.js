@@ -6,8 +6,8 @@ import { homedir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-export const oldestNode = '24.10'
-export const fetchedNode = '26.10.0'
+export const oldestNode = '26.10'
+export const fetchedNode = '26.15.0'
 
 const isWindows = process.platform === 'win32'
 const program = isWindows ? 'node.exe' : 'node'

@@ -171,7 +171,11 @@ test('a call waits for a token that the provider does not know yet', async (t) =
   let [isKnown, unknownCount] = [false, 0]
   const late: Access = {
     ...site.access,
-    callerOfProof: (...all) => (isKnown ? site.access.callerOfProof(...all) : void unknownCount++),
+    callerOfProof: (...all) => {
+      if (isKnown) return site.access.callerOfProof(...all)
+      unknownCount++
+      return undefined
+    },
   }
   const { dial } = await setUp(t, site, { access: late, clock: createManualClock() })
   const results = Promise.all(schemes.map((scheme) => dial(scheme, { access }).typed('')))
@@ -235,7 +239,9 @@ test('gRPC: statuses, proxies, passed-on proofs, and a connection with several c
 test('the span has the caller, and the limit of one caller does not hit another', async (t) => {
   const site = new TestAccess()
   const callers: unknown[] = []
-  const set = (name: string, value: unknown) => void (name === 'caller' && callers.push(value))
+  const set = (name: string, value: unknown) => {
+    if (name === 'caller') callers.push(value)
+  }
   const tracer: Tracer = { open: () => Object.assign(new Span('a'.repeat(32), '0'), { set }) }
   const flow = [{ resource: 'shop.Bank.refund', count: 1, perCaller: true }]
   const guard = createGuard({ flow }, { clock: createManualClock(), log })

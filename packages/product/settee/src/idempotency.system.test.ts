@@ -175,8 +175,9 @@ test('a renamed application waits and raises an incident, but a new application 
     ctx.modules.find(({ module }) => module.name === 'mq')!.instance.incidents!().map(
       ({ kind }) => kind,
     )
-  const stop = async (app: { stop(): Promise<void> }) =>
-    void (await Promise.all([app.stop(), tested.advance(3000)]))
+  const stop = async (app: { stop(): Promise<void> }) => {
+    await Promise.all([app.stop(), tested.advance(3000)])
+  }
   const old = await tested.add(named('shipping'))
   await producer(tested.app.context).send(orders, 1)
   await tested.advance(1000)

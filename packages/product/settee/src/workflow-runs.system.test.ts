@@ -224,7 +224,17 @@ it('workflows share a mutex that ends whenever it is free', async () => {
 
 it('flow.start begins the next run of an ended id once', async () => {
   const starter = defineWorkflow('starter', async (flow) => {
-    await flow.step('hold', () => void holdCount++, { compensate: () => void holdCount-- })
+    await flow.step(
+      'hold',
+      () => {
+        holdCount++
+      },
+      {
+        compensate: () => {
+          holdCount--
+        },
+      },
+    )
     return [await flow.start(takeOne, undefined, ada), await flow.start(takeOne, undefined, ada)]
   })
   let holdCount = 0

@@ -64,7 +64,10 @@ async function startProxy(flags: readonly string[]) {
   const running = startSettee(['dbproxy', '--port=0', '--http.port=0', '--users=app=pw', ...flags])
   const line = /ready at (\w+):\/\/USER:PASSWORD@(\S+),/
   const [, scheme, address] = line.exec(await running.waitFor(line))!
-  const kill = async (): Promise<void> => void (running.child.kill('SIGKILL'), await running.ended)
+  const kill = async (): Promise<void> => {
+    running.child.kill('SIGKILL')
+    await running.ended
+  }
   return { url: `${scheme}://app:pw@${address}/`, kill, [Symbol.asyncDispose]: kill }
 }
 

@@ -61,7 +61,10 @@ async function expect(args: readonly string[], code: number, pattern: RegExp): P
 
 async function startProxy(...flags: string[]) {
   const running = startSettee(['dbproxy', '--config', config, ...flags])
-  stack.defer(async () => void (running.child.kill('SIGKILL'), await running.ended))
+  stack.defer(async () => {
+    running.child.kill('SIGKILL')
+    await running.ended
+  })
   const line = /^dbproxy is ready at postgres:\/\/USER:PASSWORD@(\S+), its health at (\S+)\/ready\n/
   const [, address, httpUrl] = line.exec(await running.waitFor(line))!
   return Object.assign(running, { url: `postgres://app:sesame@${address}/shop`, httpUrl: httpUrl! })

@@ -87,7 +87,9 @@ test('the containers and the network policy agree on ports and times', async () 
 test('the runtime starts before its application, uses its stores, and drains before a stop', async (t) => {
   await using stack = new AsyncDisposableStack()
   const stopLater = <T extends { stop(): unknown }>(one: T): T =>
-    stack.adopt(one, async () => void (await one.stop()))
+    stack.adopt(one, async () => {
+      await one.stop()
+    })
   const authority = stack.adopt(new TestAuthority(), (one) => one.remove())
   writeVolumes(authority)
   const [postgres, redis] = await Promise.all([

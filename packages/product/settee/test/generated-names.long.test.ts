@@ -7,7 +7,7 @@ import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { onCleanUp } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { settingsOf } from '@settee/boot'
 import * as settee from '../src/index.ts'
 import { callCommand } from './support/call-command.ts'
@@ -22,14 +22,17 @@ const printable = [...signs, ' ', ':', '@', '#', '#1']
 const nameCount = 20
 
 /** Each piece alone, and then combinations. */
-function generate(pieces: readonly string[], rule = /^/): string[] {
+async function generate(pieces: readonly string[], rule = /^/): Promise<string[]> {
   const combined = fc.string({ unit: fc.constantFrom(...pieces), minLength: 2, maxLength: 5 })
-  const names = new Set([...pieces, ...fc.sample(combined, { seed: 1, numRuns: nameCount })])
+  const names = new Set([
+    ...pieces,
+    ...(await fc.sample(combined, { seed: 1, numRuns: nameCount })),
+  ])
   return [...names].filter((name) => rule.test(name))
 }
 
-const definitionNames = generate(letters, /^\p{L}/u)
-const ids = generate([...printable, '\n', '\0', '\u202E'], /^(?!\.\.?$)/)
+const definitionNames = await generate(letters, /^\p{L}/u)
+const ids = await generate([...printable, '\n', '\0', '\u202E'], /^(?!\.\.?$)/)
 const pick = <Item>(items: readonly Item[], index: number): Item => items[index % items.length]!
 
 /** A control plane with a data folder, and an application with `modules`. */
@@ -78,7 +81,7 @@ async function assertKeys(keys: readonly string[], count: number): Promise<void>
 }
 
 test('jobs and their ids', async (t) => {
-  const names = generate([...letters, ':'], /^[\p{L}\p{N}]/u)
+  const names = await generate([...letters, ':'], /^[\p{L}\p{N}]/u)
   const keys: string[] = []
   const site = await openSite(
     t,
@@ -106,8 +109,8 @@ test('jobs and their ids', async (t) => {
 })
 
 test('topics and the ids of messages', async (t) => {
-  const names = generate([...words, '%', '%41', '|'])
-  const messageIds = generate([...signs, '#', '@', '@99'], /^[!-~]+$/)
+  const names = await generate([...words, '%', '%41', '|'])
+  const messageIds = await generate([...signs, '#', '@', '@99'], /^[!-~]+$/)
   const keys: string[] = []
   const site = await openSite(
     t,
@@ -159,7 +162,7 @@ test('both spellings of a dot name one topic, with the same idempotency keys', a
 })
 
 test('workflows, their ids, steps and events', async (t) => {
-  const steps = generate(printable)
+  const steps = await generate(printable)
   const keys: string[] = []
   const record = (step: { idempotencyKey: string }) => keys.push(step.idempotencyKey)
   const all = definitionNames.map((name) =>
@@ -218,7 +221,7 @@ test('sagas, their ids, steps and events', async (t) => {
 
 test('settings', async (t) => {
   // In KEY=VALUE, the first = ends the key.
-  const names = generate(printable, /^[^=]+$/)
+  const names = await generate(printable, /^[^=]+$/)
   const setting = { type: 'string', default: '', summary: 'A text.' } as const
   const declared = settee.defineSettings(
     'shop',
@@ -231,7 +234,7 @@ test('settings', async (t) => {
 })
 
 test('services', async (t) => {
-  const names = generate(signs)
+  const names = await generate(signs)
   const contracts = names.map((name) =>
     settee.defineContract(name, { ask: settee.method<void, string>() }),
   )

@@ -83,7 +83,7 @@ function instantiate(t: TestContext, groups: readonly (readonly Sample[])[]) {
 }
 
 const isValidJson = (kind: Kind, document: object): boolean =>
-  new Validator(structuredClone(schemas[kind]) as object, '2020-12').validate(document).valid
+  new Validator(schemas[kind] as object).validate(document).valid
 
 function findSamples(): [Kind, object][] {
   const read = (path: string): string => readFileSync(join(root, path), 'utf8')

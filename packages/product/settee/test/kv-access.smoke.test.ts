@@ -46,7 +46,9 @@ test('a node follows the rules and revocations of its control plane, and caches 
     const env = { SETTEE_TOKEN: 'of-the-store', SETTEE_KV_CONTROL_PLANE_TOKEN: own!.token }
     const node = startSettee(['kv', 'serve', ...flags], { env })
     const stop = (): Promise<unknown> => (node.child.kill('SIGTERM'), node.ended)
-    stack.defer(async () => void (await stop()))
+    stack.defer(async () => {
+      await stop()
+    })
     await node.waitFor(/is ready/)
     return stop
   }

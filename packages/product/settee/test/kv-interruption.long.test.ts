@@ -146,7 +146,9 @@ test('backup, restore and recover', { timeout }, async (t) => {
     killAtEachStep(t, async (owner) => ({
       args: ['backup', file, ...source],
       // An earlier backup stays whole.
-      afterKill: async () => void (existsSync(file) && (await assertRestorable(file, owner))),
+      afterKill: async () => {
+        if (existsSync(file)) await assertRestorable(file, owner)
+      },
       check: () => assertRestorable(file, owner),
     }))
 

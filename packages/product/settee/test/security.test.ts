@@ -297,8 +297,9 @@ test('guesses are limited at each listener that has a secret', async (t) => {
     argv: switches.map((key) => `--${key}`),
   })
   const shut = new Set<string>()
-  ;(node.context.admission as StrictAdmission).onRefused = (why, listener) =>
-    void (why === 'failures' && shut.add(listener))
+  ;(node.context.admission as StrictAdmission).onRefused = (why, listener) => {
+    if (why === 'failures') shut.add(listener)
+  }
   // The node itself reports its ports only to clients that have the token.
   await using discovery = createServer(authority.issue('discovery'), (_request, response) =>
     response.setHeader('connection', 'close').end(JSON.stringify({ listeners: node.listeners })),

@@ -33,7 +33,9 @@ function startContainer(
   const { child } = container
   const closed = once(child, 'close')
   const stop = async () => (child.kill(), (await container.ended).code)
-  stack.defer(async () => void (await stop()))
+  stack.defer(async () => {
+    await stop()
+  })
   const waitFor = (text: string) => container.waitFor(new RegExp(RegExp.escape(text)))
   return { child, closed, stop, waitFor }
 }

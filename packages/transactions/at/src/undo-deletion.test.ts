@@ -75,7 +75,9 @@ test('a failed deletion rejects its waiters, and later deletions continue', asyn
 test('after an idle period a deletion starts immediately, and closing leaves no timer', async () => {
   const clock = createManualClock()
   let count = 0
-  const deletion = createUndoDeletion(clock, async () => void count++)
+  const deletion = createUndoDeletion(clock, async () => {
+    count++
+  })
   for (const number of [1, 2]) {
     clock.advance(1000)
     await settle()

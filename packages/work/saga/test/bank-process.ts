@@ -25,9 +25,10 @@ let heldCount = 0
 const recordingStep = (what: string) => async (_: unknown, step: Step) => {
   const { id, attempt } = step
   const hold = (point: string) =>
-    new Promise<void>((resolve) =>
-      launch === 'first' && id === point ? void heldCount++ : resolve(),
-    )
+    new Promise<void>((resolve) => {
+      if (launch === 'first' && id === point) heldCount++
+      else resolve()
+    })
   if (what === 'wire' && /unpack|refund/.test(id)) throw refuse('no such account')
   await hold(`before ${what}`)
   await once(step, (db) => db.prepare('INSERT INTO deeds VALUES (?, ?)').run(id, what + attempt))

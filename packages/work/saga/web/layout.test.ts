@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { StateView } from '../src/api.ts'
 import { layOut } from './layout.ts'
 import { progressOf } from './progress.ts'
@@ -10,7 +10,7 @@ function stateOf(name: string, targets: readonly string[] = [], flow = ''): Stat
   return { flow, name, type: 'choice', marks: [], event: '', undo: '', writes: [], ways }
 }
 
-it('in any graph, states do not overlap and every transition has an arrow', () => {
+it('in any graph, states do not overlap and every transition has an arrow', async () => {
   const graphs = fc.array(fc.array(fc.nat(9), { maxLength: 3 }), { minLength: 1, maxLength: 10 })
   const property = fc.property(graphs, (all) => {
     const states = all.map((targets, i) => stateOf(String(i), targets.map(String)))
@@ -31,7 +31,7 @@ it('in any graph, states do not overlap and every transition has an arrow', () =
         )
     }
   })
-  fc.assert(property, { seed: 1, numRuns: 300 })
+  await fc.assert(property, { seed: 1, numRuns: 300 })
 })
 
 it('a loop shows its failed iteration, and a cycle shows its last visit', () => {

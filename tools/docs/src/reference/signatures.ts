@@ -8,8 +8,8 @@ import type {
   TSTypeAliasDeclaration,
   VariableDeclaration,
 } from 'oxc-parser'
-import { isPropertySignatureDeclaration } from 'typescript/unstable/ast/is'
-import { API, type Checker } from 'typescript/unstable/sync'
+import { isPropertySignatureDeclaration } from 'typescript/ast/is'
+import { API, type Checker } from 'typescript/sync'
 import type { Declaration } from '../../../../releases/src/names/declarations.ts'
 import { withoutInternalMembers } from '../../../../scripts/api/internal-members.ts'
 import type { Repository } from '../../../../scripts/tidy/repository.ts'
@@ -32,7 +32,9 @@ export function createSignaturePrinter(
 ): SignaturePrinter {
   const compiler = new API({ cwd: rootDirectory })
   const config = join(rootDirectory, 'tsconfig.check.json')
-  const { checker } = compiler.updateSnapshot({ openProjects: [config] }).getProject(config)!
+  const { checker } = compiler
+    .createSnapshot({ openProjects: [config] })
+    .getConfiguredProject(config)!
 
   function printConstant(name: string, file: string, node: VariableDeclaration): string {
     const { id, init } = node.declarations[0]!

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { MinHeap } from './heap.ts'
 
 test('an empty heap has no item and an infinite key', () => {
@@ -10,9 +10,9 @@ test('an empty heap has no item and an infinite key', () => {
   assert.equal(heap.length, 0)
 })
 
-test('pushes and pops in any order behave like a sorted array', () => {
+test('pushes and pops in any order behave like a sorted array', async () => {
   const step = fc.option(fc.integer({ min: -20, max: 20 }), { nil: 'pop' as const })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const heap = new MinHeap<number>()
       const model: number[] = []

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Queue } from './queue.ts'
 
-test('pushes and shifts in any order behave like an array, across growth and wrap-around', () => {
+test('pushes and shifts in any order behave like an array, across growth and wrap-around', async () => {
   const step = fc.constantFrom('push', 'push', 'push', 'shift', 'shift', 'clear')
   const rarelyCleared = fc.array(step, { maxLength: 300, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(rarelyCleared, fc.nat(40), (steps, prefilled) => {
       const queue = new Queue<number>()
       const model: number[] = []

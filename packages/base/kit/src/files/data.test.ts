@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parseDataFile, parseExactJson, readDataFile } from './data.ts'
 import { resolveLiterals, writeJsonText } from './literal.ts'
 import { decodeText } from './text.ts'
@@ -175,14 +175,14 @@ describe('a number keeps its digits as text, and has a value only if that is exa
   })
 })
 
-test('any JSON gives the same value as JSON.parse, also when it is read as YAML', () => {
+test('any JSON gives the same value as JSON.parse, also when it is read as YAML', async () => {
   const objects = fc.dictionary(fc.string(), fc.jsonValue({ stringUnit: 'binary' }))
   const property = fc.property(objects, (value) => {
     const text = JSON.stringify(value)
     assert.deepEqual(parseExactJson(text, 'a'), JSON.parse(text))
     assert.deepEqual(read('a.yaml', text), JSON.parse(text))
   })
-  fc.assert(property, { seed: 1, numRuns: 50 })
+  await fc.assert(property, { seed: 1, numRuns: 50 })
 })
 
 test('__proto__ is a key like any other', () => {

@@ -8,7 +8,9 @@ type Warning = Error & { readonly detail?: string }
 /** Collects the process warnings with one name. Node emits them one tick after the call. */
 function listen(t: TestContext, type: string): () => Promise<readonly Warning[]> {
   const seen: Warning[] = []
-  const onWarning = (warning: Warning): void => void (warning.name === type && seen.push(warning))
+  const onWarning = (warning: Warning): void => {
+    if (warning.name === type) seen.push(warning)
+  }
   process.on('warning', onWarning)
   t.after(() => process.off('warning', onWarning))
   return async () => {

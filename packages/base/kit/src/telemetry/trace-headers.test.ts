@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { TraceHeaders } from './baggage-headers.ts'
 import { spanIdOf, wideTraceId } from './span-ids.ts'
 import { readTrace, writeTrace } from './trace-headers.ts'
@@ -206,7 +206,7 @@ test('the valid entries of W3C baggage are read', () => {
   ])
 })
 
-test('any baggage gives legal headers below 6 KiB, with the business key', () => {
+test('any baggage gives legal headers below 6 KiB, with the business key', async () => {
   const long = fc.nat(300).map((length) => 'x'.repeat(length))
   const text = fc.oneof(
     fc.string({ unit: fc.constantFrom('a', 'B', '梨', '\ud800', '\n', ' ', '%', ',') }),
@@ -223,7 +223,7 @@ test('any baggage gives legal headers below 6 KiB, with the business key', () =>
     assert.ok(lines.join('\r\n').length < 6144)
     assert.equal(readTrace(headers).baggage?.['business-key'], '订单-42')
   })
-  fc.assert(property, { seed: 1, numRuns: 20 })
+  await fc.assert(property, { seed: 1, numRuns: 20 })
 })
 
 test('invalid trace headers are ignored', () => {
@@ -244,7 +244,7 @@ function sofaOf(id: string): TraceHeaders {
   return { 'sofa-traceid': 'a', 'sofa-rpcid': id }
 }
 
-test('the fast paths for messages give the same results as the general ones', () => {
+test('the fast paths for messages give the same results as the general ones', async () => {
   const spans = fc
     .tuple(
       fc.constantFrom(trace, trace.slice(2), trace.toUpperCase(), `${trace}T`, '0'.repeat(32)),
@@ -276,5 +276,5 @@ test('the fast paths for messages give the same results as the general ones', ()
     if (isMixed) headers['traceparent'] = writeTrace({ span: other }, 'message')['traceparent']!
     assert.deepEqual(readTrace(headers), readTrace({ ...headers, b3: '' }))
   })
-  fc.assert(property, { seed: 1, numRuns: 500 })
+  await fc.assert(property, { seed: 1, numRuns: 500 })
 })

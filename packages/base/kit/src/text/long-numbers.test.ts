@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parseWithLongNumbers } from './long-numbers.ts'
 
 test('only long numbers outside of strings are converted', () => {
@@ -24,7 +24,7 @@ test('a long number is found wherever a value can begin', () => {
 test('it accepts and refuses the same texts as JSON.parse', () => {
   const unit = fc.constantFrom('12345678901234567', '1e200', ...'0 1 - . e " \\ , [ ]'.split(' '))
   const outcomeOf = (parse: () => unknown) => Promise.try(parse).catch((error: Error) => error.name)
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.oneof(fc.json(), fc.string({ unit, maxLength: 4 })),
     async (json) =>
       assert.deepEqual(

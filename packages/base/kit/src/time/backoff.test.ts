@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { backoffMs, backoffOption } from './backoff.ts'
 import { defineErrors } from '../errors.ts'
 import { createSeededRandom, type Random } from './random.ts'
@@ -22,8 +22,8 @@ test('growth and jitter are options', () => {
   )
 })
 
-test('the delay lies between the unjittered share and the ceiling, whatever the seed', () => {
-  fc.assert(
+test('the delay lies between the unjittered share and the ceiling, whatever the seed', async () => {
+  await fc.assert(
     fc.property(
       fc.integer(),
       fc.nat(10_000),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createManualClock, sleep, systemClock } from './clock.ts'
 
 test('a manual clock does not move until it is advanced', () => {
@@ -11,8 +11,8 @@ test('a manual clock does not move until it is advanced', () => {
   assert.deepEqual([clock.now(), clock.monotonic()], [1250, 250])
 })
 
-test('timers run in order of due time, then of creation, each at its instant', () => {
-  fc.assert(
+test('timers run in order of due time, then of creation, each at its instant', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(50), { maxLength: 30 }), fc.array(fc.nat(40)), (delays, steps) => {
       const clock = createManualClock()
       const ran: { id: number; atMs: number }[] = []

@@ -41,7 +41,10 @@ export const systemClock: Clock = {
     const handle = setTimeout(callback, Math.min(Math.max(delayMs, 0), maxDelayMs))
     return {
       cancel: () => clearTimeout(handle),
-      keepAlive: (isOn) => void (isOn ? handle.ref() : handle.unref()),
+      keepAlive: (isOn) => {
+        if (isOn) handle.ref()
+        else handle.unref()
+      },
     }
   },
 }

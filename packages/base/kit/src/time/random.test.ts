@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createSeededRandom, systemRandom } from './random.ts'
 
 test('a seed gives the same sequence everywhere', () => {
@@ -14,10 +14,10 @@ test('different seeds give different sequences', () => {
   assert.equal(first.size, 1000)
 })
 
-test('numbers stay within their range', () => {
+test('numbers stay within their range', async () => {
   const seeds = fc.integer()
   const bounds = fc.integer({ min: 1, max: 2 ** 32 })
-  fc.assert(
+  await fc.assert(
     fc.property(seeds, bounds, (seed, bound) => {
       for (const random of [createSeededRandom(seed), systemRandom]) {
         const float = random.float()

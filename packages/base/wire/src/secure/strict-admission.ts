@@ -283,7 +283,9 @@ export class StrictAdmission extends Admission {
     }
     account.connectCount++
     account.connectionCount++
-    const release = (): void => void account.connectionCount--
+    const release = (): void => {
+      account.connectionCount--
+    }
     socket.once('close', release)
     this.#negotiate(guardedServer, socket, ip, (tlsSocket) => {
       const verifiedOrigin = { ...origin, ...(tlsSocket && identityOf(tlsSocket)) }
@@ -314,7 +316,9 @@ export class StrictAdmission extends Admission {
       return this.#handshakes.delete(connectionKey)
     }
     // A client that disconnects without sending a byte is a health probe, and is not reported.
-    const onClose = (): void => void (settle() && this.onRefused('handshake', listenerName, ip, ''))
+    const onClose = (): void => {
+      if (settle()) this.onRefused('handshake', listenerName, ip, '')
+    }
     const finishNegotiation = (tlsSocket?: TLSSocket): void => {
       settle()
       onNegotiated(tlsSocket)

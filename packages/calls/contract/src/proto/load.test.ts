@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { findProtoSignature, type ProtoMessage } from '@settee/rpc/proto'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import protobuf from 'protobufjs'
 import { importProto } from './import.ts'
 import { loadProto } from './load.ts'
@@ -44,7 +44,7 @@ test('a service becomes a contract with its names, streams and idempotency', () 
   )
 })
 
-test('every scalar type has the bytes that protobufjs writes', () => {
+test('every scalar type has the bytes that protobufjs writes', async () => {
   const root = new protobuf.Root()
   const fields =
     'double float int32 int64 uint32 uint64 sint32 sint64 fixed32 fixed64 sfixed32 sfixed64 bool string bytes'
@@ -88,7 +88,7 @@ test('every scalar type has the bytes that protobufjs writes', () => {
     assert.deepEqual(readWithOther(Scalars.encode(value)), readWithOther(bytes))
     assert.deepEqual(Scalars.fromJson(Scalars.toJson(value)), value)
   })
-  fc.assert(property, { seed: 27, numRuns: 100 })
+  await fc.assert(property, { seed: 27, numRuns: 100 })
 })
 
 test('proto3 has nested and imported types, aliases, presence, maps and unpacked lists', () => {

@@ -70,7 +70,9 @@ export function createInterfaceForm(
       if (parts.length === 0) return undefined
       return {
         acknowledged: Promise.all(parts.map((one) => one.acknowledged)).then(() => {}),
-        withdraw: async () => void (await Promise.all(parts.map((one) => one.withdraw()))),
+        withdraw: async () => {
+          await Promise.all(parts.map((one) => one.withdraw()))
+        },
       }
     },
     subscribe(service, onChange) {

@@ -33,7 +33,7 @@ export async function startSofaSession(t: TestContext) {
   const bolt = createServer((socket) => {
     if (state.isDown) return void socket.destroy()
     sockets.add(socket)
-    void new Connection(
+    new Connection(
       socket,
       frameLength,
       (connection) => new BoltPeer({ connection, clock, wheel, onRequest }),

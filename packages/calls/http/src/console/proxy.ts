@@ -132,7 +132,9 @@ export class ConsoleProxy {
       else sent.end(body)
       const [response] = (await once(sent, 'response')) as [IncomingMessage]
       // The control plane has refused the request without waiting for its body.
-      response.once('end', () => void (sent.writableEnded || sent.destroy()))
+      response.once('end', () => {
+        if (!sent.writableEnded) sent.destroy()
+      })
       return this.#relay(request, response)
     } catch (error) {
       if (!hasBegun) this.#runningCount--

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ReceivedList } from '../client/received-list.ts'
 import { parsePublisherRegister, parseSubscriberRegister } from '../protocol/messages.ts'
 import { pushFor } from './push.ts'
@@ -124,7 +124,7 @@ describe('a push to a subscriber', () => {
     })
   })
 
-  test('results in the correct list, whatever happens to individual pushes', () => {
+  test('results in the correct list, whatever happens to individual pushes', async () => {
     const change = fc.record({
       registId: fc.constantFrom('a', 'b', 'c', 'd', 'e'),
       // Long enough that three of them need two parts; none withdraws.
@@ -141,7 +141,7 @@ describe('a push to a subscriber', () => {
       scope: fc.constantFrom('global', 'zone'),
       zone: fc.constantFrom('east', 'west'),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 40 }), subscriber, (changes, fields) => {
         const registry = new Registry()
         const provider = registry.stepConnect('provider')

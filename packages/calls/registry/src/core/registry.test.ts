@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   parsePublisherRegister,
   parseSubscriberRegister,
@@ -210,14 +210,14 @@ describe('registry', () => {
     assert.equal(registry.data.size, 1)
   })
 
-  test('agrees with a model that recomputes everything, and drops empty services', () => {
+  test('agrees with a model that recomputes everything, and drops empty services', async () => {
     const step = fc.record({
       kind: fc.constantFrom('publish', 'withdraw', 'subscribe', 'unsubscribe', 'disconnect'),
       connection: fc.constantFrom('c1', 'c2', 'c3'),
       data: fc.constantFrom('x', 'y'),
       service: fc.constantFrom('a@DEFAULT', 'b@DEFAULT'),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const registry = new Registry()
         const model = new Map<string, { service: string; data: string }>()

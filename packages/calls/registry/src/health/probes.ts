@@ -38,8 +38,9 @@ export function probe(instance: Probed, signal: AbortSignal): Promise<unknown> {
   const { address, check, checkPort, checkPath: path, timeoutMs, open, identity } = instance
   const { host, port } = parseEndpoint(address)!
   const target = { host, port: checkPort || port, path, timeoutMs, signal, open }
-  const send = async (headers: Target['headers']) =>
-    void (await probes[check]({ ...target, headers }))
+  const send = async (headers: Target['headers']) => {
+    await probes[check]({ ...target, headers })
+  }
   const hasHeaders = check === 'http' || check === 'https' || check === 'grpc'
   return identity && hasHeaders ? identity.run(check === 'grpc', send) : send({})
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { OverrideTable } from '../core/overrides.ts'
 import { parseEndpoint, weightOf } from '../protocol/endpoint.ts'
 import type { PublisherRegister } from '../protocol/messages.ts'
@@ -9,7 +9,7 @@ import { instanceOf, readInstance, urlOf } from './instances.ts'
 const address = { ip: '10.0.0.7', port: 80 }
 const urlFor = (fields: object): string => urlOf(readInstance({ ...address, ...fields }))
 
-test('an instance is restored from its URL exactly', () => {
+test('an instance is restored from its URL exactly', async () => {
   const text = fc.oneof(
     fc.string({ unit: 'grapheme' }),
     fc.constantFrom('0', '250', 'tri', 'false'),
@@ -29,7 +29,7 @@ test('an instance is restored from its URL exactly', () => {
   const holds = fc.property(instances, (one) =>
     assert.deepEqual(instanceOf(urlOf(readInstance(one))), { ...one }),
   )
-  fc.assert(holds, { seed: 1, numRuns: 300 })
+  await fc.assert(holds, { seed: 1, numRuns: 300 })
 })
 
 test('other protocols see plain metadata, and a weight on their own scale', () => {

@@ -50,7 +50,7 @@ async function openClient(t: TestContext, port: number, answersPushes: boolean) 
   }
   const options = { clock: systemClock, wheel: new TimerWheel({ clock: systemClock }), onRequest }
   const accept = (connection: Connection) => (peer = new BoltPeer({ connection, ...options }))
-  void new Connection(socket, frameLength, accept)
+  new Connection(socket, frameLength, accept)
   const send = (name: `${'Publisher' | 'Subscriber' | 'Configurator'}Register`, fields = {}) =>
     callSofa(peer, name, { ...base, ...fields }, 60_000)
   return {

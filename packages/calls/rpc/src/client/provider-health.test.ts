@@ -8,7 +8,9 @@ function createHealth() {
   const seen = { heartbeatCount: 0, isPending: false, verdicts: [] as (string | undefined)[] }
   const health = new ProviderHealth({
     clock,
-    sendHeartbeat: () => void seen.heartbeatCount++,
+    sendHeartbeat: () => {
+      seen.heartbeatCount++
+    },
     hasPendingCalls: () => seen.isPending,
     onChange() {},
     onStatus: (problem) => void seen.verdicts.push(problem),

@@ -36,7 +36,7 @@ class DubboServer implements ServerProtocol {
 
   accept(socket: Socket): void {
     const limits = { maxFrameBytes: frameLimitOf(this.#options.maxFrameBytes), isAccepted: true }
-    void new Connection(socket, frameLength, (connection) => this.#open(connection), limits)
+    new Connection(socket, frameLength, (connection) => this.#open(connection), limits)
   }
 
   async announceShutdown(): Promise<void> {

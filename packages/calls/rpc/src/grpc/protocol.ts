@@ -131,14 +131,20 @@ export class GrpcProtocol implements ServerProtocol {
         return { unary: (request) => this.#run(arrived, request, undefined) }
       case 'response':
         return {
-          serverStream: async (request, stream) => void (await this.#run(arrived, request, stream)),
+          serverStream: async (request, stream) => {
+            await this.#run(arrived, request, stream)
+          },
         }
       case 'request':
         return {
           stream: async (stream) => void stream.send(await this.#run(arrived, undefined, stream)),
         }
       case 'both':
-        return { stream: async (stream) => void (await this.#run(arrived, undefined, stream)) }
+        return {
+          stream: async (stream) => {
+            await this.#run(arrived, undefined, stream)
+          },
+        }
     }
   }
 

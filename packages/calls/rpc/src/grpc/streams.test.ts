@@ -68,7 +68,7 @@ test('a slow reader holds back the producer in either direction, but no other st
   const item = 'x'.repeat(1000)
   const counts = { responses: 0, requests: 0 }
   async function* produce(side: keyof typeof counts) {
-    while (counts[side] < 2000) yield ((counts[side]++, item))
+    while (counts[side] < 2000) yield (counts[side]++, item)
   }
   const mayRead = createSignal()
   const { feed } = await startFeed(t, {

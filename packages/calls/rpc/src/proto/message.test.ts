@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isSetteeError } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { protoEnum, protoMessage, type ProtoMessage } from './message.ts'
 
 type Loose = Record<string, unknown>
@@ -114,7 +114,7 @@ test('decoding has limits for depth and for values', () => {
   assert.throws(() => Order.decode(bytes, { depth: 1 } as never), { code: 'SETTEE_RPC_BAD_OPTION' })
 })
 
-test('mutated bytes decode to a value that can be sent again, or are refused', () => {
+test('mutated bytes decode to a value that can be sent again, or are refused', async () => {
   const order = { id: -5n, note: 'é', sizes: [1, 300], tags: new Map([['a', 1]]), ratio: 1.5 }
   const original = Order.encode({ ...order, parent: order, lines: [order, { cash: true }] })
   const edits = fc.array(fc.tuple(fc.nat(original.length - 1), fc.nat(255)), { maxLength: 4 })
@@ -130,7 +130,7 @@ test('mutated bytes decode to a value that can be sent again, or are refused', (
     assert.deepEqual(Order.decode(Order.encode(value)), value)
     return true
   })
-  fc.assert(property, { seed: 27, numRuns: 1000 })
+  await fc.assert(property, { seed: 27, numRuns: 1000 })
 })
 
 test('JSON keeps 64-bit integers and map keys, and refuses what it would change', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { isSetteeError } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createMysqlParser, defaultMysqlMode, parseMysql, walkMysql, type Range } from './index.ts'
 import { mysqlCorpus } from '../../test/support/mysql/mysql-corpus.ts'
 import { ansiQuotes } from '../../test/support/mysql/modes.ts'
@@ -158,11 +158,11 @@ test('for every statement, each node of its shape leads to SQL of that node in t
   }
 })
 
-test('any literals give the shape of the first', () => {
+test('any literals give the shape of the first', async () => {
   const parser = createMysqlParser()
   const { shape } = digestOf("SELECT a FROM t WHERE b = 'x' AND c IN (1)", parser)
   const strings = fc.string().map((it) => `'${it.replaceAll('\\', '\\\\').replaceAll("'", "''")}'`)
-  fc.assert(
+  await fc.assert(
     fc.property(strings, fc.array(fc.nat(), { minLength: 1 }), (text, numbers) => {
       const sql = `SELECT a FROM t WHERE b = ${text} AND c IN (${numbers.join(', ')})`
       const digest = digestOf(sql, parser)

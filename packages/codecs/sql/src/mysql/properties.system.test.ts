@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isSetteeError } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   defaultMysqlMode,
   parseMysql,
@@ -175,9 +175,9 @@ test('splicing every node with its own text gives the same text', () => {
   }
 })
 
-test('what lies between tokens is space and comments only', () => {
+test('what lies between tokens is space and comments only', async () => {
   const gap = /^(?:\s|\/\*[^]*?\*\/|#[^\n]*(?:\n|$)|--(?=[\s\p{Cc}]|$)[^\n]*(?:\n|$))*$/u
-  fc.assert(
+  await fc.assert(
     fc.property(mutated, modes, (text, mode) => {
       let tokens
       try {
@@ -196,9 +196,9 @@ test('what lies between tokens is space and comments only', () => {
   )
 })
 
-test('a mutated statement is parsed with nested ranges or refused with a typed error', () => {
+test('a mutated statement is parsed with nested ranges or refused with a typed error', async () => {
   let parsed = 0
-  fc.assert(
+  await fc.assert(
     fc.property(mutated, modes, (text, mode) => {
       const statements = parseOrRefuse(text, mode)
       if (statements === undefined) return
@@ -212,8 +212,8 @@ test('a mutated statement is parsed with nested ranges or refused with a typed e
   assert.ok(parsed > 2000, `only ${parsed} mutations were parsed`)
 })
 
-test('any text at all is parsed or refused with a typed error', () => {
-  fc.assert(
+test('any text at all is parsed or refused with a typed error', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 200 }), modes, (text, mode) => {
       parseOrRefuse(text, mode)
     }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { periodOf, readArray, readKey } from './keys.ts'
 import { compileRules } from './layout.ts'
 
@@ -35,7 +35,7 @@ test('an integer is the same key however it is written', () => {
   for (const odd of ['7.0', '7x', '', 2 ** 53, 0.5]) assert.equal(read(odd), undefined)
 })
 
-test('timestamps are converted by the Gregorian calendar', () => {
+test('timestamps are converted by the Gregorian calendar', async () => {
   const range = { min: new Date('1700-01-01Z'), max: new Date('2200-01-01Z'), noInvalidDate: true }
   const holds = fc.property(fc.date(range), (date) => {
     const us = readKey(date.toISOString(), { type: 'timestamptz' }) as number
@@ -43,7 +43,7 @@ test('timestamps are converted by the Gregorian calendar', () => {
     assert.equal(periodOf(us, 'month'), (date.getUTCFullYear() - 1970) * 12 + date.getUTCMonth())
     assert.equal(periodOf(us, 'year'), date.getUTCFullYear() - 1970)
   })
-  fc.assert(holds, { seed: 1, numRuns: 2000 })
+  await fc.assert(holds, { seed: 1, numRuns: 2000 })
   assert.equal(readKey('1970-01-01 05:30+05:30', { type: 'timestamptz' }), 0)
   assert.equal(readKey('1970-01-01 00:00', { type: 'timestamptz' }), undefined)
 })

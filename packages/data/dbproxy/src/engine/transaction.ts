@@ -369,11 +369,15 @@ async function prepare(heldLink: HeldLink, xid: string): Promise<void> {
 
 async function beginWithoutXa(heldLink: HeldLink, text: string): Promise<LocalTransaction> {
   await runQuery(heldLink, text)
-  const commit = async (): Promise<void> => void (await runQuery(heldLink, 'COMMIT'))
+  const commit = async (): Promise<void> => {
+    await runQuery(heldLink, 'COMMIT')
+  }
   return {
     commit,
     prepare: commit,
-    rollback: async () => void (await runQuery(heldLink, 'ROLLBACK')),
+    rollback: async () => {
+      await runQuery(heldLink, 'ROLLBACK')
+    },
   }
 }
 

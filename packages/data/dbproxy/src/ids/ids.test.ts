@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Blocks } from './blocks.ts'
 import { encodeSnowflake, encodeUuid, endTick, stepUuid, tickAt } from './layouts.ts'
 
 const seed = 15
 
-test('a snowflake id has 63 bits, and encodes time, worker and count', () => {
+test('a snowflake id has 63 bits, and encodes time, worker and count', async () => {
   const ticks = fc.bigInt({ min: 0n, max: endTick - 1n })
   const property = fc.property(ticks, fc.nat(1023), (tick, worker) => {
     const id = encodeSnowflake(tick, worker)
@@ -16,7 +16,7 @@ test('a snowflake id has 63 bits, and encodes time, worker and count', () => {
       [tick / 4096n, BigInt(worker), tick % 4096n],
     )
   })
-  fc.assert(property, { seed })
+  await fc.assert(property, { seed })
   assert.equal(encodeSnowflake(endTick - 1n, 1023), 2n ** 63n - 1n)
   assert.deepEqual([tickAt(0), tickAt(Date.UTC(2025, 0, 1) + 2.5)], [0n, 8192n])
 })
@@ -27,7 +27,7 @@ test('a UUID is that of RFC 9562, appendix A.6', () => {
   assert.equal(encodeUuid(tick, random), '017f22e2-79b0-7cc3-98c4-dc0c0c07398f')
 })
 
-test('UUIDs ascend even if the clock goes back, and carry the latest time seen', () => {
+test('UUIDs ascend even if the clock goes back, and carry the latest time seen', async () => {
   const step = fc.tuple(fc.nat(5), fc.uint8Array({ minLength: 16, maxLength: 16 }))
   const property = fc.property(fc.array(step), (steps) => {
     let [tick, last, latestMs] = [0n, '', 0]
@@ -42,12 +42,12 @@ test('UUIDs ascend even if the clock goes back, and carry the latest time seen',
       last = uuid
     }
   })
-  fc.assert(property, { seed })
+  await fc.assert(property, { seed })
 })
 
 test('processes that share a counter never generate a duplicate, even if the counter fails', async () => {
   const take = fc.record({ process: fc.nat(2), count: fc.nat(25), minimum: fc.nat(300) })
-  const property = fc.asyncProperty(fc.scheduler(), fc.array(take), async (scheduler, takes) => {
+  const property = fc.property(fc.scheduler(), fc.array(take), async (scheduler, takes) => {
     let [mark, calls] = [0n, 0]
     const reserve = async (minimum: bigint, count: number) => {
       await scheduler.schedule(Promise.resolve())

@@ -143,7 +143,10 @@ export function testDifferential(kind: DialectName): void {
           const actual = await many.runQuery(drawn.text, drawn.values)
           const isBeyond = actual.error === 'SETTEE_DBPROXY_TOO_LARGE' && 'maxMergeBytes' in limits
           const isRefused = actual.error === 'SETTEE_DBPROXY_REFUSED' && drawn.mayBeRefused === true
-          if (isBeyond || isRefused) return void counts.refused++
+          if (isBeyond || isRefused) {
+            counts.refused++
+            return
+          }
           const expected = await one.runQuery(drawn.text, drawn.values)
           counts[expected.error === undefined ? 'equal' : 'errors']++
           try {

@@ -111,8 +111,10 @@ function testPauses(cluster: TestCluster): void {
       await writer.run('BEGIN')
       for (let round = 0; round < 6; round++) await writer.run('UPDATE crowd SET v = v + 1')
       const commit = onMessage(/^switching/, () => writer.run('COMMIT'))
-      const onProgress = (message: string) =>
-        void [messages.push(message), commit.onProgress(message)]
+      const onProgress = (message: string) => {
+        messages.push(message)
+        commit.onProgress(message)
+      }
       await assert.rejects(
         fixture.move('forward', { onProgress, batchRows: 5, dieAt: /trying again/ }),
       )
@@ -337,7 +339,9 @@ function testLifeCycle(cluster: TestCluster): void {
     )
     other[Symbol.dispose]()
     const stop = new AbortController()
-    const onProgress = (message: string) => void (message.startsWith('copying') && stop.abort())
+    const onProgress = (message: string) => {
+      if (message.startsWith('copying')) stop.abort()
+    }
     await assert.rejects(
       fixture.move('forward', { onProgress, signal: stop.signal }),
       failed(/aborted/),

@@ -84,7 +84,9 @@ export async function startFixture(
   stack.defer(() => assert.deepEqual(defects, []))
   stack.defer(() => engine.close())
   const ports: ProxyPort[] = []
-  stack.defer(async () => void (await Promise.all(ports.map((port) => port.stop()))))
+  stack.defer(async () => {
+    await Promise.all(ports.map((port) => port.stop()))
+  })
   async function listen(options: Partial<ProxyOptions>): Promise<ProxyPort> {
     const log = { ...processLogger, warn() {}, error: (error: unknown) => void defects.push(error) }
     const defaults = {

@@ -57,7 +57,9 @@ export async function startFixture(): Promise<Fixture> {
   })
   stack.defer(() => engine.close())
   const ports: ProxyPort[] = []
-  stack.defer(async () => void (await Promise.all(ports.map((port) => port.stop()))))
+  stack.defer(async () => {
+    await Promise.all(ports.map((port) => port.stop()))
+  })
   async function listen(options: Partial<ProxyOptions>): Promise<ProxyPort> {
     const users = { [login.user]: login.password }
     const usual = { engine, port: 0, users, log: processLogger, loginTimeoutMs: 120_000 }

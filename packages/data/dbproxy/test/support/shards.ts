@@ -250,7 +250,9 @@ function testRecovery(): void {
     const twin = shardOn(t, [urlOf(0)], { tx })
     await from.close()
     const links = [await beginOn(twin, add(-30)), await beginOn(to, add(30))]
-    await prepareAll(tx, links, async () => void (await Promise.all([twin.close(), to.close()])))
+    await prepareAll(tx, links, async () => {
+      await Promise.all([twin.close(), to.close()])
+    })
     await expectMoney(70, 130)
     await prepareAll(tx, [await beginOn(shardOn(t, [urlOf(1)], { tx }), add(5))])
     await expectMoney(70, 135)

@@ -99,7 +99,7 @@ export class Caller {
     let peer: BoltPeer
     const createPeer = (connection: Connection): BoltPeer =>
       (peer = new BoltPeer({ connection, clock: systemClock, wheel: this.#wheel }))
-    void new Connection(socket, frameLength, createPeer, { maxFrameBytes: maxResponseBytes })
+    new Connection(socket, frameLength, createPeer, { maxFrameBytes: maxResponseBytes })
     return (requestClass, content, timeoutMs) => {
       const call = new PromisedCall(requestClass, content, timeoutMs)
       peer.call(call)

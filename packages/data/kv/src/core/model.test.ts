@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { put, snapshotOf, TestRange } from '../../test/support/kv-machine.ts'
 import { KvMachine } from './machine.ts'
 import type { Command, Condition, Operation, Transaction } from '../protocol/messages.ts'
@@ -145,7 +145,7 @@ const step = fc.oneof(
   fc.nat(4),
 )
 
-test('a range follows the model, ignores repetitions, and equals a replica that restores', () => {
+test('a range follows the model, ignores repetitions, and equals a replica that restores', async () => {
   const property = fc.property(fc.array(step, { minLength: 30, maxLength: 40 }), (steps) => {
     const range = new TestRange()
     const model = new Model()
@@ -182,5 +182,5 @@ test('a range follows the model, ignores repetitions, and equals a replica that 
     assert.deepEqual(snapshotOf(replica), snapshotOf(range.machine))
     assert.equal(replica.store.sizeBytes, range.machine.store.sizeBytes)
   })
-  fc.assert(property, { seed: 1, numRuns: 60 })
+  await fc.assert(property, { seed: 1, numRuns: 60 })
 })

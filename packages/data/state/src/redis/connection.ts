@@ -120,7 +120,9 @@ export class RedisConnection {
     let reason: unknown
     client.on('error', (error) => (reason ??= error))
     if (isForState)
-      client.once('end', () => void (this.#client === connecting && (this.#client = undefined)))
+      client.once('end', () => {
+        if (this.#client === connecting) this.#client = undefined
+      })
     try {
       await client.connect()
       // With the driver's own option, a failed SELECT would leave the connection in database 0.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseDataFile, type AccessAction } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { draftRules } from './draft.ts'
 import { findProblems, type RuleFile } from './rule-file.ts'
 import { RuleSet, type Attempt } from './rule-set.ts'
@@ -125,7 +125,7 @@ const attempts = fc.array(
   { maxLength: 30, size: 'max' },
 )
 
-test('files in monitor mode refuse nothing, allow nothing, and predict their enforcement', () => {
+test('files in monitor mode refuse nothing, allow nothing, and predict their enforcement', async () => {
   const property = fc.property(files, attempts, (all, tried) => {
     const mixed = compile(...all)
     const enforced = compile(...all.filter(({ mode }) => mode === 'enforce'))
@@ -140,10 +140,10 @@ test('files in monitor mode refuse nothing, allow nothing, and predict their enf
       assert.equal(mixed.decide(attempt).outcome, expected)
     }
   })
-  fc.assert(property, { seed: 1, numRuns: 150 })
+  await fc.assert(property, { seed: 1, numRuns: 150 })
 })
 
-test('an enforced draft allows all traffic that was served, alone and with the existing files', () => {
+test('an enforced draft allows all traffic that was served, alone and with the existing files', async () => {
   const property = fc.property(files, attempts, (existing, tried) => {
     const rules = compile(...existing)
     const served = tried.filter((attempt) => rules.decide(attempt).outcome !== 'refused')
@@ -155,7 +155,7 @@ test('an enforced draft allows all traffic that was served, alone and with the e
     for (const next of [compile(draft), compile(draft, ...existing)])
       for (const attempt of served) assert.notEqual(next.decide(attempt).outcome, 'refused')
   })
-  fc.assert(property, { seed: 1, numRuns: 100 })
+  await fc.assert(property, { seed: 1, numRuns: 100 })
 })
 
 test('a draft omits refused callers, and warns of anonymous ones, overflow and its time span', () => {

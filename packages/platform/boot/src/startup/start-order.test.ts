@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createManualClock, systemClock } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createApp } from '../app.ts'
 import { defineModule } from '../module.ts'
 
@@ -64,7 +64,7 @@ test('any graph without a cycle starts, and each dependency has started first', 
   const graphs = fc.array(fc.tuple(fc.option(fc.array(fc.nat(), { maxLength: 3 })), fc.nat(9)), {
     maxLength: 8,
   })
-  const property = fc.asyncProperty(graphs, async (graph) => {
+  const property = fc.property(graphs, async (graph) => {
     const startedNames = new Set<string>()
     const modules = graph.map(([targets, position], index) => {
       const dependsOn = targets?.flatMap((target) => (index === 0 ? [] : `m${target % index}`))

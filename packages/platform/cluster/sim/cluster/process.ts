@@ -66,7 +66,7 @@ export class Process implements SessionOwner {
     this.log = { ...processLogger, info: logLine, warn: logLine }
     this.owner = this.#createOwner()
     this.selection = new SelectionAuditor(host, name, this.owner.selector)
-    void new DatabaseMonitor(this.owner, () => this.log)
+    new DatabaseMonitor(this.owner, () => this.log)
   }
 
   onWriteToOldPrimary(write: StorageWrite): void {

@@ -40,10 +40,14 @@ async function startNodes(offsetMs: number, hasNotices = true) {
           for (const other of nodes.toSpliced(index, 1)) other.cadence.onNotice(cadence.notice)
         },
         openEngine: async () => engine,
-        defer: (work) => void (nodes[index]!.isFrozen || queueMicrotask(work)),
+        defer: (work) => {
+          if (!nodes[index]!.isFrozen) queueMicrotask(work)
+        },
         isBehind: () => false,
         onLeaseView() {},
-        onLead: () => void (renewedAtMs > 0 && silencesMs.push(clock.monotonic() - renewedAtMs)),
+        onLead: () => {
+          if (renewedAtMs > 0) silencesMs.push(clock.monotonic() - renewedAtMs)
+        },
         onEnded: assert.ifError,
       })
       await journal.start()

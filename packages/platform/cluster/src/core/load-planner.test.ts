@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Assignment } from './balance.ts'
 import { LoadPlanner, type NodeLoad } from './load-planner.ts'
 
@@ -109,7 +109,7 @@ test('a load that keeps returning stops moving partitions', () => {
   assert.equal(model.moveCount, 0)
 })
 
-test('after any changes, the plan is valid, fits into memory, and comes to rest', () => {
+test('after any changes, the plan is valid, fits into memory, and comes to rest', async () => {
   const others = fc.subarray(['b', 'c', 'd', 'e']).map((names) => names.join(''))
   const change = fc.record({
     nodes: others.map((names) => `a${names}`),
@@ -140,5 +140,5 @@ test('after any changes, the plan is valid, fits into memory, and comes to rest'
       assert.deepEqual([model.moveCount, model.plan], [0, plan])
     }
   })
-  fc.assert(property, { seed: 1, numRuns: 100 })
+  await fc.assert(property, { seed: 1, numRuns: 100 })
 })

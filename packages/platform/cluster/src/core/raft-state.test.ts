@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { instantEngine, Tables } from '../../test/support/core/tables.ts'
 import { createLocalLog, pieceBytes, RaftEngine } from '../server/raft/raft-engine.ts'
 import type { Engine, LeaseView } from './engine.ts'
@@ -23,7 +23,7 @@ const calls: readonly ((engine: Engine, view: LeaseView, last: number) => Promis
 
 test('any calls have the same results as on the tables of a database', async () => {
   const step = fc.tuple(fc.constantFrom(...calls), fc.nat(3))
-  const property = fc.asyncProperty(fc.array(step, { size: 'medium' }), async (steps) => {
+  const property = fc.property(fc.array(step, { size: 'medium' }), async (steps) => {
     const [tables, state] = [new Tables(), new RaftState()]
     const [model, engine] = [instantEngine(tables), new RaftEngine(createLocalLog(state))]
     const views = [tables.readLease(0)]

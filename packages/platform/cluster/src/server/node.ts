@@ -114,7 +114,9 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
       succession,
       cadence,
       readPollMs: (readBytes) => cadence?.planMainPoll(readBytes),
-      onWritten: (isRenewal) => void (cadence?.onOwnWrite(isRenewal) && this.announce()),
+      onWritten: (isRenewal) => {
+        if (cadence?.onOwnWrite(isRenewal)) this.announce()
+      },
       checkpointTurns: databases.checkpointTurns,
       checkpointBytes: settings['checkpoint-size'],
       acceptedLoss: settings['accept-loss'],

@@ -36,9 +36,10 @@ export function checkTables(url: string): void {
     return Object.assign(fixture, {
       store: (await openAsLeader(fixture)).store,
       reopen: async () => (await openAsLeader(fixture)).store,
-      damage: async (owner: number) =>
-        void (await sql(`UPDATE settee_row SET bytes = 'other'
-          WHERE ${fixture.own} AND owner = ${owner} AND piece = piece_count - 1`)),
+      damage: async (owner: number) => {
+        await sql(`UPDATE settee_row SET bytes = 'other'
+          WHERE ${fixture.own} AND owner = ${owner} AND piece = piece_count - 1`)
+      },
     })
   })
   checkSharing(url)

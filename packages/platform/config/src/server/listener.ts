@@ -104,8 +104,9 @@ class ClientConnection implements MessageHandlers {
       if (session !== undefined) rollouts.onLeave(session)
       this.link.close('its rights have changed')
     }
-    const onDocument = (changed: Document): void =>
-      void (idOf(changed.key) === idOf(key) && check())
+    const onDocument = (changed: Document): void => {
+      if (idOf(changed.key) === idOf(key)) check()
+    }
     // The secret that was forbidden may be removed. The tracker checks the other direction.
     if (session === undefined) store.listeners.add(onDocument)
     const stop = ctx.access.onChange(check)

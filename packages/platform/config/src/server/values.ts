@@ -186,7 +186,7 @@ export async function checkDeclared(
   const value = parseSetting(key, { type } as Setting, text)
   if (schema === null) return
   const { Validator } = await import('@cfworker/json-schema')
-  const validator = new Validator(structuredClone(schema), '2020-12')
+  const validator = new Validator(schema)
   const problem = validator.validate(type === 'secret' ? text : value).errors.at(-1)
   if (problem === undefined) return
   const path = key + problem.instanceLocation.slice(1)

@@ -29,7 +29,15 @@ export function createFlowLimit(rule: Rule<'flow'>, countedResource: Resource): 
 function createConcurrencyLimit(rule: Rule<'flow'>): Limit {
   let runningCount = 0
   const check = (): number => (runningCount + 1 > rule.count ? refusalWaitMs : 0)
-  return { check, admit: () => void runningCount++, end: () => void runningCount-- }
+  return {
+    check,
+    admit: () => {
+      runningCount++
+    },
+    end: () => {
+      runningCount--
+    },
+  }
 }
 
 class RateLimit implements Limit {

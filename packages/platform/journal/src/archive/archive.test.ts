@@ -126,7 +126,9 @@ test('hints skip the other blocks, and find any text', async () => {
   assert.deepEqual(await ids({ texts: ['none'], orOrder: 25 }), range(30, 21))
   assert.deepEqual(await ids({ texts: [odd], matches: ({ text }) => text === odd }), [3])
   const opened: string[] = []
-  files.fault = (operation, file) => void (operation === 'open' && opened.push(file))
+  files.fault = (operation, file) => {
+    if (operation === 'open') opened.push(file)
+  }
   await ids({ since: startMs + 21, until: startMs + 31 })
   await ids({ order: 5 })
   await ids({ texts: ['order-15;'] })

@@ -112,7 +112,9 @@ async function appendAll(journal: Journal, records: LegacyLog['records']): Promi
   await journal.open({
     onSnapshot() {},
     onRecord() {},
-    onDurable: (index) => void (index === journal.stats().lastIndex && flush.resolve()),
+    onDurable: (index) => {
+      if (index === journal.stats().lastIndex) flush.resolve()
+    },
     onFull: () => onFailed(Object.assign(new Error('no space for a segment'), { code: 'ENOSPC' })),
     onFailed,
   })

@@ -91,7 +91,11 @@ export class Tables {
   /** Marks a running backup, until the result is disposed. */
   hold(): Disposable {
     this.#holdCount++
-    return { [Symbol.dispose]: () => void this.#holdCount-- }
+    return {
+      [Symbol.dispose]: () => {
+        this.#holdCount--
+      },
+    }
   }
 
   /** Runs one statement in autocommit mode. */

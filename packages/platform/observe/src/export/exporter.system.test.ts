@@ -18,7 +18,7 @@ import {
 } from '@settee/kit'
 import { startNode } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { TraceSpan } from '../api.ts'
 import { createMetrics } from '../metrics/metrics.ts'
 import { decodeProtobufSpans } from '../store/otlp-protobuf.ts'
@@ -312,7 +312,7 @@ test('arbitrary attributes arrive unchanged, with any trace id', async (t) => {
   const value = fc.oneof(text, fc.boolean(), fc.maxSafeInteger(), fraction)
   // Repeated values exercise the cache of encoded bytes.
   const often = <Value>(any: fc.Arbitrary<Value>) => fc.oneof(any, fc.constantFrom('a', 'bc'))
-  const all = fc.sample(fc.dictionary(often(text), often(value)), { seed: 1, numRuns: 300 })
+  const all = await fc.sample(fc.dictionary(often(text), often(value)), { seed: 1, numRuns: 300 })
   for (const [i, attributes] of all.entries()) {
     const above = parseSpan(`tcid=${'aZ'[i % 2]!.repeat(30 + (i % 3))}&spid=0`)
     const span = recorder.open('server', 'a', above)

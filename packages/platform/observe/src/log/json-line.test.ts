@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { describeEntry, Span, type RequestContext } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { joinFields, LineFormat } from './json-line.ts'
 
 const texts = fc.oneof(
@@ -10,7 +10,7 @@ const texts = fc.oneof(
   fc.constantFrom('"', '\\', 'a\n', '\u001b[2J', '\ud800', '","level":"error'),
 )
 
-test('a line has the same text as JSON.stringify gives, whatever its names and values', () => {
+test('a line has the same text as JSON.stringify gives, whatever its names and values', async () => {
   const names = fc.oneof(
     texts,
     fc.constantFrom('amount', 'order.id', '7', 'xid', 'level', 'toString', '__proto__'),
@@ -36,7 +36,7 @@ test('a line has the same text as JSON.stringify gives, whatever its names and v
       .filter((part) => part !== '')
     assert.equal(line, `{${parts.join(',')}}\n`)
   })
-  fc.assert(property, { seed: 1, numRuns: 500 })
+  await fc.assert(property, { seed: 1, numRuns: 500 })
 })
 
 test('consecutive lines have the fields of their own requests', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isSetteeError } from '@settee/kit'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Message, MessageBody } from '../core/types.ts'
 import { readMessage, writeMessage } from './messages.ts'
 
@@ -62,7 +62,7 @@ const body: fc.Arbitrary<MessageBody> = fc.oneof(
   record({ type: of('readConfirmed'), id: index, index }),
 )
 
-test('a message survives encoding, and is refused if it is cut or extended', () => {
+test('a message survives encoding, and is refused if it is cut or extended', async () => {
   const property = fc.property(index, body, fc.nat(), (term, value, cutAt) => {
     const bytes = encode(term, value)
     assert.deepEqual(decode(bytes), { from: 'a', to: 'b', term, body: value })
@@ -73,10 +73,10 @@ test('a message survives encoding, and is refused if it is cut or extended', () 
       code: 'SETTEE_WIRE_BAD_FRAME',
     })
   })
-  fc.assert(property, { seed: 1, numRuns: 300 })
+  await fc.assert(property, { seed: 1, numRuns: 300 })
 })
 
-test('a changed byte gives another message or a typed error', () => {
+test('a changed byte gives another message or a typed error', async () => {
   const property = fc.property(
     body,
     fc.nat(),
@@ -94,7 +94,7 @@ test('a changed byte gives another message or a typed error', () => {
       return true
     },
   )
-  fc.assert(property, { seed: 1, numRuns: 300 })
+  await fc.assert(property, { seed: 1, numRuns: 300 })
 })
 
 test('the bytes of version 1 stay the same', () => {

@@ -97,7 +97,11 @@ export function createTcpDial(options: NetworkOptions, settings: Settings): Dial
       },
     })
     runWithContext({}, () => dialer.start())
-    return { cancel: () => void (isConnected || dialer.close()) }
+    return {
+      cancel: () => {
+        if (!isConnected) dialer.close()
+      },
+    }
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createSseParser, type ServerEvent } from './sse-parser.ts'
 
 function parse(chunks: readonly string[], limitLength?: number): ServerEvent[] {
@@ -23,9 +23,9 @@ test('events, comments, several data lines and both line ends are read', () => {
   assert.deepEqual(parse([stream]), expected)
 })
 
-test('it does not matter where the stream is cut', () => {
+test('it does not matter where the stream is cut', async () => {
   const cuts = fc.array(fc.nat({ max: stream.length }), { maxLength: 8 })
-  fc.assert(
+  await fc.assert(
     fc.property(cuts, (positions) => {
       const edges = [0, ...positions.toSorted((a, b) => a - b), stream.length]
       assert.deepEqual(parse(edges.slice(1).map((end, i) => stream.slice(edges[i], end))), expected)

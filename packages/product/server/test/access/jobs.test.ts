@@ -108,8 +108,12 @@ describe('access rules for jobs', { concurrency: 2 }, () => {
     const { state, catalog } = schedulerOf(ctx)
     const counts = { declared: 0, managed: 0, operated: 0 }
     await startService('billing', noClients, [
-      schedule('declared', { fixedRateMs: 100 }, () => void counts.declared++),
-      schedule('work', {}, ({ job: name }) => void counts[name as 'managed']++),
+      schedule('declared', { fixedRateMs: 100 }, () => {
+        counts.declared++
+      }),
+      schedule('work', {}, ({ job: name }) => {
+        counts[name as 'managed']++
+      }),
     ])
     await catalog.edit('operated', { app: 'billing', handler: 'work', fixedRateMs: 100 })
     const { clients: link, tokenId } = await startService('order', createLink)

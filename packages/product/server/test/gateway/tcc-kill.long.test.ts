@@ -91,8 +91,9 @@ test('each action ends once and with its transaction, whenever a gateway is kill
         }
         await until(isReady, { intervalMs: 100 })
         let killCount = 0
-        const killAt = async (now: string) =>
-          void (now === step && killCount++ === 0 && (await restart()))
+        const killAt = async (now: string) => {
+          if (now === step && killCount++ === 0) await restart()
+        }
         const hasCancelled = Promise.withResolvers<void>()
         let tried: Promise<unknown> | undefined
         bank.afterConfirm = () => killAt('after the confirm')

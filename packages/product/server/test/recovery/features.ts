@@ -148,7 +148,9 @@ async function startDatabaseMessages(installation: Installation): Promise<Featur
   return {
     add,
     partitionsOf: () => [0],
-    prepare: async (work) => void (await untilInRows(work)),
+    prepare: async (work) => {
+      await untilInRows(work)
+    },
     async use(work) {
       await untilListed('each message is delivered', work.kept, () => fillers.keys())
       await untilInRows(work)

@@ -78,6 +78,8 @@ function imitateDisk(database: Database, name: string): Disk {
       }
       await setFull(true)
     },
-    free: async () => void (await setFull(false)),
+    free: async () => {
+      await setFull(false)
+    },
   }
 }

@@ -63,6 +63,8 @@ export async function startWaitingWorkflows(installation: Installation, name: st
     release,
     partitionOf: (id: string) => findPartition(installation, `workflow:${name}@`, id),
     /** Checks that these workflows exist, wakes them, and checks their results. */
-    finish: async (ids: readonly string[]) => void (await Promise.all(ids.map(finish))),
+    finish: async (ids: readonly string[]) => {
+      await Promise.all(ids.map(finish))
+    },
   }
 }

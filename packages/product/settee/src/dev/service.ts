@@ -197,7 +197,9 @@ export class Service {
     const reason = `${relative(root, paths[0]!)}${others} changed`
     const isQuick = performance.now() - (this.#spawnedMs ?? Infinity) < restartLoop.withinMs
     this.#quickRestartCount = isQuick && spec.watch.length > 0 ? this.#quickRestartCount + 1 : 0
-    const restart = (): void => void (run === this.#run && this.#restart(reason))
+    const restart = (): void => {
+      if (run === this.#run) this.#restart(reason)
+    }
     if (this.#quickRestartCount < restartLoop.count) return restart()
     output.reportProblem(
       `files changed during each of the last ${this.#quickRestartCount} starts (now ${reason}), so the restart waits ${restartLoop.pauseMs} ms; if the service or its build writes these files, remove them from "watch"`,

@@ -241,7 +241,7 @@ suite('on Node 20', () => {
 
   test('importing any entry point fails and names the required version', async () => {
     const { stdout } = await old.run('node', 'import-each.mjs', ...entries)
-    const message = 'Settee needs Node 24.10 or later, but this is Node 20.20.2.'
+    const message = 'Settee needs Node 26.10 or later, but this is Node 20.20.2.'
     assert.deepEqual(JSON.parse(stdout), Object.fromEntries(entries.map((name) => [name, message])))
   })
 
@@ -252,7 +252,7 @@ suite('on Node 20', () => {
     assert.equal(code, 1)
     assert.match(
       stderr,
-      /needs Node 24\.10 or later, but this is 20\.20\.2, and "npm install node-.* failed .*nodejs\.org\n$/,
+      /needs Node 26\.10 or later, but this is 20\.20\.2, and "npm install node-.* failed .*nodejs\.org\n$/,
     )
   })
 

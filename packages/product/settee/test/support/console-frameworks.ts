@@ -43,8 +43,9 @@ function optionsOf({ path, authorize }: Setup) {
 
 async function listen(server: Server, stop: () => Promise<void>): Promise<Site> {
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  const close = async () =>
-    void (await Promise.all([new Promise((done) => server.close(done)), stop()]))
+  const close = async () => {
+    await Promise.all([new Promise((done) => server.close(done)), stop()])
+  }
   return { url: urlOf(server), close }
 }
 

@@ -50,7 +50,9 @@ export class KubernetesNodes extends AsyncDisposableStack {
     this.#isDiskless = databaseUrl !== undefined
     this.#journal = databaseUrl ?? (await createRaftUrl('012'))
     await Promise.all([0, 1, 2].map((index) => this.#createPod(`settee-${index}`)))
-    this.defer(async () => void (await Promise.all(this.#restarts)))
+    this.defer(async () => {
+      await Promise.all(this.#restarts)
+    })
 
     const server = createServer(this.#authority.issue('kubernetes'), (request, response) => {
       const isAllowed = request.headers.authorization === `Bearer ${accountToken}`

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { dereference, validate, type Schema } from '@cfworker/json-schema'
+import { Validator, type SchemaObject } from '@cfworker/json-schema'
 import { findCrdModels, findDeployTool } from '@settee/test-support/deploy-tools'
 import { findKubernetesSchema, type DeployTool } from '@settee/test-support/deploy-tools'
 import { parseAllDocuments } from 'yaml'
@@ -54,7 +54,7 @@ const crdModules: Readonly<Record<string, string>> = {
   'monitoring.coreos.com/v1': 'prometheus-operator/monitoring.coreos.com/v1/KIND.js',
 }
 
-let schemas: { types: Schema[]; lookup: ReturnType<typeof dereference> } | undefined
+let schemas: { types: SchemaObject[]; validator: Validator } | undefined
 
 export async function assertValid(manifest: Manifest): Promise<void> {
   const { apiVersion, kind } = manifest
@@ -63,17 +63,17 @@ export async function assertValid(manifest: Manifest): Promise<void> {
     return new (await import(path))[kind](manifest).validate()
   }
   if (schemas === undefined) {
-    const all = JSON.parse(readFileSync(await findKubernetesSchema(), 'utf8')) as Schema
+    const all = JSON.parse(readFileSync(await findKubernetesSchema(), 'utf8')) as SchemaObject
     schemas = {
-      types: Object.values(all.$defs as Record<string, Schema>),
-      lookup: dereference(all),
+      types: Object.values(all.$defs as Record<string, SchemaObject>),
+      validator: new Validator(all),
     }
   }
   const schema = schemas.types.find(({ properties }: Manifest) => {
     return properties?.kind?.enum?.[0] === kind && properties.apiVersion.enum?.[0] === apiVersion
   })
   assert.ok(schema, `Kubernetes has no ${kind} of ${apiVersion}`)
-  const { errors } = validate(manifest, schema, '2020-12', schemas.lookup)
+  const { errors } = schemas.validator.validateAt(manifest, schema)
   const problems = errors.map(({ instanceLocation, error }) => `${instanceLocation}: ${error}`)
   assert.deepEqual(problems, [], `${kind} ${manifest.metadata.name}`)
 }

@@ -8,6 +8,8 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (isStopping
 for (const name of ['setTimeout', 'setInterval'] as const) {
   const real = globalThis[name]
   const start = (callback: (...args: unknown[]) => void, delayMs: number, ...args: unknown[]) =>
-    real(() => void (isStopping || callback(...args)), delayMs)
+    real(() => {
+      if (!isStopping) callback(...args)
+    }, delayMs)
   Object.assign(globalThis, { [name]: start })
 }

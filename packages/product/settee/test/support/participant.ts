@@ -97,7 +97,9 @@ export function createParticipant(name: string, connectionString: string): Parti
       .use(consume(notes, (key, message) => mark(message, key, 'done')))
       .use(orchestrate(saga)),
     act: (work) => act(work),
-    close: async () => void (await Promise.all(Object.values(pools).map((pool) => pool.end()))),
+    close: async () => {
+      await Promise.all(Object.values(pools).map((pool) => pool.end()))
+    },
   }
 }
 

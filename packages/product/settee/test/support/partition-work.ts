@@ -78,7 +78,9 @@ export async function startWork(
     open,
     startOrder,
     finish,
-    run: async (partitions: readonly number[]) => void (await Promise.all(partitions.map(runIn))),
+    run: async (partitions: readonly number[]) => {
+      await Promise.all(partitions.map(runIn))
+    },
     assertEachRanOnce: () => assert.deepEqual(effects.toSorted(), expected.toSorted()),
   }
 }

@@ -47,7 +47,10 @@ export async function startMesh(t: TestContext) {
     ]
     const args = ['mesh', 'run', '--name=shop', `--url=${url}`, ...own, ...flags]
     const running = startSettee(args, { cwd: dir, env: { XDG_STATE_HOME: dir } })
-    stack.defer(async () => void (running.child.kill('SIGKILL'), await running.ended))
+    stack.defer(async () => {
+      running.child.kill('SIGKILL')
+      await running.ended
+    })
     return running
   }
 

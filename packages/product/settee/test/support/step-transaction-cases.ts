@@ -83,8 +83,9 @@ export function testKills(): void {
     const pay = (tx: Tx, { id }: Step) => tx.run({ name: id }, () => ({ by: 'second', cents: 5n }))
     const returned = new Map<string, unknown>()
     const functions: Functions = {
-      run: async (tx, step) =>
-        void (step.id.endsWith('undone') || returned.set(step.id, await pay(tx, step))),
+      run: async (tx, step) => {
+        if (!step.id.endsWith('undone')) returned.set(step.id, await pay(tx, step))
+      },
       compensate: async (tx, step) => void returned.set(step.id, await pay(tx, step)),
     }
     await using tested = await open(sagaKind, functions)

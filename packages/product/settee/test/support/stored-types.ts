@@ -23,6 +23,7 @@ declare class Order {
 }
 type OrderData = { id: string; link: string; note: string | null; readonly isLarge: boolean }
 declare class Row {
+  // oxlint-disable-next-line no-unused-private-class-members -- Only its type is tested.
   private secret: string
   id: string & { brand: 'id' }
   json: Json
@@ -56,7 +57,7 @@ defineSaga('a')
   })
   .step('next', { kind: 'query', run: ({ order }) => typeOf(order).is<OrderData>(true) })
 
-void [
+const _typeChecks = [
   <T>(run: () => Promise<T>): Promise<Stored<T>> => flow.step('a', run),
   (): Promise<{ state: 'paid' | 'open' }> => flow.step('a', () => ({ state: 'paid' })),
   async <T>(run: () => Promise<T | null>, other: T): Promise<T> =>

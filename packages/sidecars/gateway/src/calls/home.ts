@@ -68,7 +68,9 @@ export class HomeSide extends Side {
       admit: () => undefined,
       checkAgain: (request) => this.#checkAgain(request as Exchange),
     }
-    this.#stopWatchingAccess = access.onChange(() => void this.proxy.runtime.accessVersion++)
+    this.#stopWatchingAccess = access.onChange(() => {
+      this.proxy.runtime.accessVersion++
+    })
   }
 
   /** Ends a stream whose caller has lost its right or its credential. */

@@ -36,7 +36,9 @@ export function createTcc(
   return {
     // Both sides read the configuration for each request.
     configure: async () => {},
-    close: async () => void (await Promise.all([home.close(), far.close()])),
+    close: async () => {
+      await Promise.all([home.close(), far.close()])
+    },
     incidents: () => [...home.failing.incidents(), ...far.failing.incidents()],
   }
 }

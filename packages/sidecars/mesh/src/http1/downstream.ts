@@ -11,7 +11,9 @@ import { Http1Exchange, type Client } from './exchange.ts'
 import { writeFailure } from './output.ts'
 import type { UpstreamConnection } from './pool.ts'
 
-export const serveHttp1: ServeProtocol = (link, source) => void new Http1Downstream(link, source)
+export const serveHttp1: ServeProtocol = (link, source) => {
+  new Http1Downstream(link, source)
+}
 
 /** How long a drain waits for the next request, whose response can announce the close. */
 const drainGraceMs = 250

@@ -76,7 +76,9 @@ class Pool implements ConnectionPool {
     const connection: UpstreamConnection = this.take({
       method,
       responseSink: discardingSink,
-      onHead: ({ status }) => void (status === 101 && connection.destroy()),
+      onHead: ({ status }) => {
+        if (status === 101) connection.destroy()
+      },
       onPartialResponse: ignore,
       onWritable: ignore,
       onLost: () => this.#copies.delete(connection),

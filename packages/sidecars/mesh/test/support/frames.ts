@@ -157,7 +157,11 @@ export async function startServer(t: TestContext, wire: Wire, onRequest?: (one: 
     readFrames(socket, wire, (frame) => {
       const respond: Received['respond'] = (...how) =>
         void socket.write(wire.response(frame, ...how))
-      if (wire.isHeartbeat(frame)) return void (state.heartbeatCount++, state.isFrozen || respond())
+      if (wire.isHeartbeat(frame)) {
+        state.heartbeatCount++
+        if (!state.isFrozen) respond()
+        return
+      }
       received.push({ frame, socket, respond })
       onRequest?.({ frame, socket, respond })
     })

@@ -78,7 +78,10 @@ export class Supervisor {
     const { exitTimeoutMs } = this.#options
     await this.#runtime.close()
     this.#isTerminating = true
-    if (this.#child !== undefined) return void (await this.#child.stop(exitTimeoutMs))
+    if (this.#child !== undefined) {
+      await this.#child.stop(exitTimeoutMs)
+      return
+    }
     if (config.app === undefined || this.#hasEnded || this.hasCommand) return
     if (!(await isListening(config.app))) return
     ctx.log.info(`the runtime serves its application for up to ${exitTimeoutMs} ms, until it stops`)

@@ -61,7 +61,9 @@ export class ConfigurationStore {
       const watch = await callWithContext({}, () => source.watch(query, signal))
       onStart?.(id)
       const ended = callWithContext({}, () => watch.follow((items) => send(items, id))).catch(
-        (error: unknown) => void (signal.aborted || this.#ctx.log.error(error)),
+        (error: unknown) => {
+          if (!signal.aborted) this.#ctx.log.error(error)
+        },
       )
       return { id, ended }
     } catch (error) {

@@ -104,7 +104,15 @@ test('a call goes to another replica if the application refuses the connection',
   const starters = {
     http: (port: number) => startHttpApp(() => (runCount++, {}), undefined, port),
     grpc: (port: number) =>
-      startGrpcApp(t, { [`${daprCallbackService}/OnInvoke`]: () => void runCount++ }, port),
+      startGrpcApp(
+        t,
+        {
+          [`${daprCallbackService}/OnInvoke`]: () => {
+            runCount++
+          },
+        },
+        port,
+      ),
   }
   for (const [id, startApp] of Object.entries(starters)) {
     const [down, up] = [await startApp(await freePort()), await startApp(0)]

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { splitJsonArray, splitJsonObject } from './json.ts'
 
-test('the parts of any array or object are its elements or fields', () => {
+test('the parts of any array or object are its elements or fields', async () => {
   const property = fc.property(
     fc.dictionary(fc.string(), fc.jsonValue()),
     fc.nat(2),
@@ -17,7 +17,7 @@ test('the parts of any array or object are its elements or fields', () => {
       assert.deepEqual([...fields.values()].map(compact), expected)
     },
   )
-  fc.assert(property, { seed: 1, numRuns: 200 })
+  await fc.assert(property, { seed: 1, numRuns: 200 })
 })
 
 test('numbers keep their digits, and another kind of value is not split', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { toQueueName } from '@settee/access/internal'
 import { toStoredTopic } from '@settee/mq/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parseExactly, parseMatch } from './match.ts'
 
 test('rules are evaluated as in CEL', () => {
@@ -43,23 +43,23 @@ test('other CEL is refused by name', () => {
   }
 })
 
-test("a topic's name in the queue can be decoded again", () => {
+test("a topic's name in the queue can be decoded again", async () => {
   const unit = fc.constantFrom(...'%2EeD./ é😀_-'.match(/./gu)!)
   const property = fc.property(fc.string({ unit }), (name) => {
     const encoded = toQueueName(name)
     assert.match(encoded, /^[\w%|-]*$/)
     assert.equal(encoded.replaceAll(/(?:%[\dA-F]{2})+/g, decodeURIComponent), name)
   })
-  fc.assert(property, { seed: 1, numRuns: 300 })
+  await fc.assert(property, { seed: 1, numRuns: 300 })
   assert.equal(toQueueName('%DLQ%accounts'), '%DLQ%accounts')
 })
 
-test('the SDK and the runtime store a topic with a dot under the same name', () => {
+test('the SDK and the runtime store a topic with a dot under the same name', async () => {
   const piece = fc.string({ unit: fc.constantFrom('a', '.', '%', '2E', '25', '|') })
   const property = fc.property(
     piece,
     piece,
     (start, end) => toStoredTopic(`${start}.${end}`) === toQueueName(`${start}.${end}`),
   )
-  fc.assert(property, { seed: 1 })
+  await fc.assert(property, { seed: 1 })
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
 import { isSetteeError } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { decodeChangeset } from './changeset.ts'
 
 function sampleChangeset(): Uint8Array {
@@ -46,7 +46,7 @@ function printable(_key: string, value: unknown): unknown {
   return value instanceof Uint8Array ? `x${Buffer.from(value).toString('hex')}` : value
 }
 
-test('20,000 mutations of a changeset give a value or a typed error', () => {
+test('20,000 mutations of a changeset give a value or a typed error', async () => {
   const bytes = sampleChangeset()
   const position = fc.nat(bytes.length - 1)
   const mutation = fc.oneof(
@@ -67,7 +67,7 @@ test('20,000 mutations of a changeset give a value or a typed error', () => {
       refused++
     }
   })
-  fc.assert(property, { seed: 20_261, numRuns: 20_000 })
+  await fc.assert(property, { seed: 20_261, numRuns: 20_000 })
   assert.ok(refused > 5000)
 })
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { MemoryCoordinator } from '../../test/support/coordinator.ts'
 import { createSqliteResource } from './sqlite-resource.ts'
 import { dump, undoRowCount } from '../../test/support/sqlite/database.ts'
@@ -108,7 +108,7 @@ function attempt(run: () => void): void {
 test('random transactions on random schemas are rolled back to the byte', async () => {
   let undone = 0
   let failed = 0
-  const property = fc.asyncProperty(scenario, async (drawn) => {
+  const property = fc.property(scenario, async (drawn) => {
     const database = createDatabase(drawn)
     const coordinator = new MemoryCoordinator()
     const { pool, resource } = createSqliteResource({

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { decodeUndoLog, encodeUndoLog } from './jackson-codec.ts'
 import { encodeJacksonValue } from './jackson-values.ts'
 import { timestampText } from './jackson-time.ts'
@@ -211,9 +211,9 @@ const anyValue: fc.Arbitrary<UndoValue> = fc.oneof(
     .map((text) => ({ javaType: 'javax.sql.rowset.serial.SerialBlob' as const, text })),
 )
 
-test('every encoded log is decoded unchanged', () => {
+test('every encoded log is decoded unchanged', async () => {
   const property = fc.property(anyValue, (value) => {
     assert.deepEqual(valueOf(decodeUndoLog(encodeUndoLog(withValue(value)))), value)
   })
-  fc.assert(property, { seed: 26, numRuns: 3000 })
+  await fc.assert(property, { seed: 26, numRuns: 3000 })
 })

@@ -40,7 +40,9 @@ async function openFixture(open: Open) {
     })
   }
   const database = await open(tx, { respectGlobalLocks: true, lockWaitMs: 60_000 })
-  stack.defer(async () => void (await database.close()))
+  stack.defer(async () => {
+    await database.close()
+  })
   stack.defer(() => tx.close())
   let schemaCount = 0
   // Each schema gets its own tables and indexes.

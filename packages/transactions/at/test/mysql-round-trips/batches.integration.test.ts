@@ -190,7 +190,10 @@ for (const direction of ['request', 'response'] as const) {
     for (const text of ['START TRANSACTION', 'UPDATE account', 'COMMIT']) {
       const { client, filters, warmUp, run, money } = await open(t)
       await warmUp(undefined, 1)
-      const cut = (_, link) => void [link.client.destroy(), link.target.destroy()]
+      const cut = (_, link) => {
+        link.client.destroy()
+        link.target.destroy()
+      }
       filters.request = (bytes, link) => {
         if (!bytes.includes(text)) return bytes
         filters.response = cut

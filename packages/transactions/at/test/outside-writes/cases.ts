@@ -179,9 +179,9 @@ function testQueue(driver: string, open: Open): void {
         await run('RELEASE SAVEPOINT nested')
       })
     const double = () =>
-      bank.transaction(
-        async (run) => void (await run('UPDATE account SET money = 2 * money WHERE id = 1')),
-      )
+      bank.transaction(async (run) => {
+        await run('UPDATE account SET money = 2 * money WHERE id = 1')
+      })
     await purchase(async () => {
       await bank.run('UPDATE account SET money = 50 WHERE id = 1')
       await enqueue(() => retryOnLockConflict(twice))
@@ -243,7 +243,10 @@ function testRetry(driver: string, open: Open): void {
   test(`${driver}: a local transaction on a held row runs again, unless it has committed`, async () => {
     await using bank = await openBank(open, { respectGlobalLocks: false })
     const { tx, transaction } = bank
-    const change = (sql: string) => transaction(async (run) => void (await run(sql)))
+    const change = (sql: string) =>
+      transaction(async (run) => {
+        await run(sql)
+      })
     const purchase = (work: () => Promise<unknown>) => () =>
       tx.run({ name: 'purchase', timeoutMs: 600_000 }, work)
     await bank.reset()

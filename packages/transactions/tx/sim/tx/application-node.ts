@@ -168,7 +168,9 @@ export class ApplicationNode {
         const holds = this.#holds.get(xid)
         if (holds === undefined) return undefined
         holds.count++
-        return () => void holds.count--
+        return () => {
+          holds.count--
+        }
       },
     }
   }

@@ -60,7 +60,9 @@ test('each attempt to end a branch is in its trace, also that of a later process
       const span = silentTracer.open(kind, name, above) ?? new Span('t', '0')
       if (name !== 'tx BranchRollback') return span
       let outcome: unknown
-      span.set = (key, value) => void (key === 'tx.outcome' && (outcome = value))
+      span.set = (key, value) => {
+        if (key === 'tx.outcome') outcome = value
+      }
       span.end = (error) => {
         attempts.push({ span, outcome, error })
         if (error === undefined) undone.resolve()

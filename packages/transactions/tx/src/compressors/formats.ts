@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import zlib from 'node:zlib'
 import { messageOf } from '@settee/kit/internal'
 import { wireError } from '@settee/wire/internal'
-import { checkZstdBlocks, isTooLarge } from '@settee/wire/internal/compression'
+import { isTooLarge } from '@settee/wire/internal/compression'
 import { txError } from '../errors.ts'
 import { decodeBzip2 } from './bzip2.ts'
 import { decodeLz4 } from './lz4.ts'
@@ -33,12 +33,7 @@ export const compressors: readonly Compressor[] = [
   { name: 'BZIP2', code: 4, decode: decodeBzip2 },
   { name: 'LZ4', code: 5, decode: decodeLz4 },
   { name: 'DEFLATER', code: 6, ...decodersOf('inflate'), encode: zlib.deflateSync },
-  {
-    name: 'ZSTD',
-    code: 7,
-    ...decodersOf('zstdDecompress', checkZstdBlocks),
-    encode: zlib.zstdCompressSync,
-  },
+  { name: 'ZSTD', code: 7, ...decodersOf('zstdDecompress'), encode: zlib.zstdCompressSync },
 ]
 
 /** @throws SETTEE_TX_BAD_MESSAGE, SETTEE_WIRE_FRAME_TOO_LARGE. */
@@ -67,17 +62,10 @@ export function compressBody(code: number, body: Buffer): Buffer | undefined {
 
 function decodersOf(
   method: 'gunzip' | 'inflate' | 'zstdDecompress',
-  check?: (bytes: Buffer) => void,
 ): Pick<Compressor, 'decode' | 'decodeAsync'> {
   const decodeInPool = promisify<Buffer, { maxOutputLength: number }, Buffer>(zlib[method])
   return {
-    decode(bytes, maxOutputLength) {
-      check?.(bytes)
-      return zlib[`${method}Sync`](bytes, { maxOutputLength })
-    },
-    async decodeAsync(bytes, maxOutputLength) {
-      check?.(bytes)
-      return decodeInPool(bytes, { maxOutputLength })
-    },
+    decode: (bytes, maxOutputLength) => zlib[`${method}Sync`](bytes, { maxOutputLength }),
+    decodeAsync: (bytes, maxOutputLength) => decodeInPool(bytes, { maxOutputLength }),
   }
 }

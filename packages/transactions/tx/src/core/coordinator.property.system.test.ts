@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createFileJournalGroup, createReplica } from '@settee/journal/internal'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
@@ -193,8 +193,8 @@ function textOf(state: CoordinatorState): string {
 
 const walks = fc.array(choice, { minLength: 60, maxLength: 200 })
 
-it('random walks keep the invariants, and replay to the same state from any snapshot', () => {
-  fc.assert(
+it('random walks keep the invariants, and replay to the same state from any snapshot', async () => {
+  await fc.assert(
     fc.property(fc.tuple(walks, fc.nat()), ([choices, cut]) => {
       const walk = new Walk()
       const replayed = new CoordinatorState(limits)
@@ -220,7 +220,8 @@ it('a thread makes the same snapshots from the files as the state gives here', a
   const group = createFileJournalGroup({ dir, segmentBytes: 2 ** 24 })
   await group.start()
   const texts = new Map<string, string>()
-  for (const [number, choices] of fc.sample(walks, { numRuns: 4, seed: 20_261_217 }).entries()) {
+  const samples = await fc.sample(walks, { numRuns: 4, seed: 20_261_217 })
+  for (const [number, choices] of samples.entries()) {
     const walk = new Walk()
     for (const one of choices) walk.step(one)
     const journal = group.journal(`walk-${number}`)

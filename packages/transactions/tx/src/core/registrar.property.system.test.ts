@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { GlobalStatus } from '../protocol/status.ts'
 import { eachRow, type LockWaiter } from './lock-queue.ts'
 import { rolledBack } from '../../test/support/core/fixtures.ts'
@@ -127,9 +127,9 @@ class Walk {
   }
 }
 
-function checkWalks(values: readonly string[]): void {
+async function checkWalks(values: readonly string[]): Promise<void> {
   let waitCount = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(choice, { minLength: 40, maxLength: 150 }), (choices) => {
       const walk = new Walk(values)
       for (const one of choices) {

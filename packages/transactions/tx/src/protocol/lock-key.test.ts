@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isSetteeError } from '@settee/kit'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { formatLockKeys, parseLockKeys } from './lock-key.ts'
 
 const cases = [
@@ -61,7 +61,7 @@ test('more rows than the limit are refused, counted over all tables and empty ke
   }
 })
 
-test('what is formatted is parsed back, as long as keys contain no separator', () => {
+test('what is formatted is parsed back, as long as keys contain no separator', async () => {
   const name = fc.stringMatching(/^[^:;,]{1,10}$/)
   const tables = fc.array(
     fc.record({ table: name, keys: fc.array(name, { minLength: 1 }) }, { noNullPrototype: true }),
@@ -69,5 +69,5 @@ test('what is formatted is parsed back, as long as keys contain no separator', (
   const property = fc.property(tables, (value) => {
     assert.deepEqual(parseLockKeys(formatLockKeys(value)), value)
   })
-  fc.assert(property, { seed: 2026 })
+  await fc.assert(property, { seed: 2026 })
 })

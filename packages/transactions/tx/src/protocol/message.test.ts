@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isSetteeError } from '@settee/kit'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { maxMergedMessages } from './merged.ts'
 import { MessageType } from './message-type.ts'
 import { decodeMessage, encodeMessage, type Message } from './message.ts'
@@ -144,13 +144,13 @@ function badMessage(pattern: RegExp): (error: unknown) => boolean {
   return (error) => isSetteeError(error, 'SETTEE_TX_BAD_MESSAGE') && pattern.test(error.message)
 }
 
-test('what is encoded comes back, for every message type, alone and merged', () => {
+test('what is encoded comes back, for every message type, alone and merged', async () => {
   const properties = [...singles, merged].map((arbitrary) =>
     fc.property(arbitrary, (value) => {
       assert.deepEqual(decode(encode(value, 2), 2), value)
     }),
   )
-  for (const property of properties) fc.assert(property, { seed: 2026, numRuns: 100 })
+  for (const property of properties) await fc.assert(property, { seed: 2026, numRuns: 100 })
 })
 
 test('a registration answered in a version 1 frame carries no result code and no reason', () => {

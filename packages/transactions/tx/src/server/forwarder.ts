@@ -153,7 +153,7 @@ export class Forwarder implements Upstream {
     if (socket.destroyed) return this.#onTunnelLost(this.#lastError)
     const { clock, wheel, session } = this.#options
     const options = { clock, wheel, heartbeatIdleMs, onRequest: this.#onLeaderRequest }
-    void new Connection(socket, frameLength, (connection) => {
+    new Connection(socket, frameLength, (connection) => {
       return (this.#leader = new SeataPeer({ ...options, connection, onClose: this.#onTunnelLost }))
     })
     this.repeat(session.registration)

@@ -71,7 +71,10 @@ export class XaConnection implements AtConnection {
   async #rollBack(mayTransactionCommit: boolean): Promise<void> {
     const startedBranch = this.#localTransaction?.started
     this.#localTransaction = undefined
-    if (startedBranch === undefined) return void (await this.#session.run(rollbackSql))
+    if (startedBranch === undefined) {
+      await this.#session.run(rollbackSql)
+      return
+    }
     await startedBranch.work.discard()
     if (mayTransactionCommit) await this.#environment.resource.withdraw(startedBranch.branch)
   }

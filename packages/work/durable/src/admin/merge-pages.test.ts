@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { cursorPattern } from '../protocol/queries.ts'
 import { mergePages, narrowCursor, type Part } from './merge-pages.ts'
 
@@ -74,9 +74,9 @@ const partitions = fc.array(drafts, { minLength: 1, maxLength: 4 }).map((lists) 
   }),
 )
 
-test('merged pages have every match once and in order, also if searches stop early', () => {
+test('merged pages have every match once and in order, also if searches stop early', async () => {
   const scanLimit = fc.constantFrom(1, 2, 5, Infinity)
-  fc.assert(
+  await fc.assert(
     fc.property(
       partitions,
       fc.integer({ min: 1, max: 6 }),

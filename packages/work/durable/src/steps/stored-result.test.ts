@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { it } from 'node:test'
 import { writeValue } from '@settee/bolt/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { decodeResult, encodeResult, writeResult } from './stored-result.ts'
 
 class Entity {
@@ -34,9 +34,9 @@ it('keeps fields, getters and the results of toJSON at any depth', () => {
   assert.deepEqual(decodeResult(encodeResult(result)), new Map([[1, [order, new Date(7)]]]))
 })
 
-it('writes what a message may hold as the same text', () => {
+it('writes what a message may hold as the same text', async () => {
   const values = fc.anything({ withBigInt: true, withDate: true, withMap: true, withSet: true })
-  fc.assert(
+  await fc.assert(
     fc.property(values, (value) => writeResult(value) === writeValue(value)),
     { seed: 1 },
   )

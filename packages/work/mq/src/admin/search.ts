@@ -186,7 +186,10 @@ class TermSearch {
       state: MessageLocation['state'],
       entry: Entry,
     ): Promise<void> => {
-      if (budgetBytes <= 0 || result.messages.length === maxFound) return void result.unseenCount++
+      if (budgetBytes <= 0 || result.messages.length === maxFound) {
+        result.unseenCount++
+        return
+      }
       budgetBytes -= Math.max(entry.sizeBytes, minReadBytes)
       const message = await readUnpublished(this.#store, topic, state, entry, 0)
       if (this.#mayMatch(message)) result.messages.push(message)

@@ -2,7 +2,7 @@
  * Decompresses bodies. RocketMQ's proxy labels every compressed body as GZIP, but classic producers
  * use zlib, Zstandard or LZ4 frames, so the format is detected from the first bytes.
  */
-import { checkZstdBlocks, decodeLz4Frame, isTooLarge } from '@settee/wire/internal/compression'
+import { decodeLz4Frame, isTooLarge } from '@settee/wire/internal/compression'
 import { mqError } from '../errors.ts'
 
 type Compression = 'gzip' | 'zlib' | 'zstd' | 'lz4'
@@ -27,7 +27,6 @@ export function decompress(body: Uint8Array, maxBytes: number): Uint8Array {
   const compression = compressionOf(body)
   try {
     if (compression === 'lz4') return decodeLz4Frame(body, maxBytes)
-    if (compression === 'zstd') checkZstdBlocks(body)
     const { gunzipSync, inflateSync, zstdDecompressSync } = process.getBuiltinModule('node:zlib')
     const decode = { gzip: gunzipSync, zlib: inflateSync, zstd: zstdDecompressSync }[compression]
     return decode(body, { maxOutputLength: maxBytes })

@@ -67,7 +67,9 @@ test('a target that hangs is counted, and is an incident until it responds', asy
     meter: {
       ...silentMeter,
       counter: (name: string) => ({
-        add: () => void (name === 'settee_mq_target_timeouts_total' && timeoutCount++),
+        add: () => {
+          if (name === 'settee_mq_target_timeouts_total') timeoutCount++
+        },
       }),
     },
   })

@@ -71,8 +71,9 @@ export class RocketMqEngine implements Omit<Engine, 'renewEveryMs'> {
     const stored = Promise.resolve(this.#lastSends.get(key)).then(() =>
       this.#sendWithinLimits(message, startMs),
     )
-    const forget = (): void =>
-      void (this.#lastSends.get(key) === completion && this.#lastSends.delete(key))
+    const forget = (): void => {
+      if (this.#lastSends.get(key) === completion) this.#lastSends.delete(key)
+    }
     const completion = stored.then(forget, forget)
     this.#lastSends.set(key, completion)
     return stored

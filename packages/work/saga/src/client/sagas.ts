@@ -61,6 +61,13 @@ export function sagas(ctx: AppContext): Sagas {
       status: (...args) => call('status', args),
       list: (...args) => call('list', args),
     }
-    return { value, instance: { start: async () => void (await loading) } }
+    return {
+      value,
+      instance: {
+        start: async () => {
+          await loading
+        },
+      },
+    }
   })
 }

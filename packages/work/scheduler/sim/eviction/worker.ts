@@ -53,7 +53,10 @@ export class Worker {
     const { key, payload, token } = start
     const stored = start.history ?? start.sagaHistory
     this.#world.check(payload === payloadOf(key), 'a payload is unchanged', key)
-    if (stored === undefined) return void (await this.#report(token, running))
+    if (stored === undefined) {
+      await this.#report(token, running)
+      return
+    }
     const history = { generation: 0, ...stored, key, payload }
     checker.checkContents(history)
     const place = `${key} ${history.generation}`

@@ -1,7 +1,7 @@
 /** Compares the engine with a reference that samples the wall clock every five minutes. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { clockChanges, timingOf } from '../../test/support/time/timing.ts'
 import { timetableOf } from './timetable.ts'
 
@@ -48,7 +48,7 @@ function isOpen(except: readonly string[], local: Date): boolean {
 }
 
 for (const [timeZone, change] of clockChanges) {
-  test(`next times are one fixed set around the change of ${timeZone} at ${change}`, () => {
+  test(`next times are one fixed set around the change of ${timeZone} at ${change}`, async () => {
     const middle = Date.parse(change)
     const samples = watchClock(timeZone, middle)
     const day = change.slice(0, 10)
@@ -86,6 +86,6 @@ for (const [timeZone, change] of clockChanges) {
         assert.equal(timetable.next(after), firings.find((ms) => ms > after) ?? beyond)
       }
     })
-    fc.assert(property, { seed: 1, numRuns: 30 })
+    await fc.assert(property, { seed: 1, numRuns: 30 })
   })
 }

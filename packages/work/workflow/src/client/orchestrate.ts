@@ -41,7 +41,11 @@ export function orchestrateWorkflow<Input>(
     create(ctx, settings) {
       starter?.create(ctx, settings)
       job.create(ctx, settings)
-      return { start: async () => void (await loading.get(ctx.settings)) }
+      return {
+        start: async () => {
+          await loading.get(ctx.settings)
+        },
+      }
     },
   }
 }

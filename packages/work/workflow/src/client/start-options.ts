@@ -39,14 +39,12 @@ export function readStartOptions(job: string, options: WorkflowStartOptions = {}
   const problem = findNewIdProblem(options.id)
   if (problem !== undefined)
     throw workflowError('SETTEE_WORKFLOW_BAD_OPTION', problem, { status: 400 })
-  if (
-    !(
-      'ifEnded' in options ||
-      'timeoutMs' in options ||
-      'requestId' in options ||
-      'attributes' in options
-    )
-  )
+  if (!(
+    'ifEnded' in options ||
+    'timeoutMs' in options ||
+    'requestId' in options ||
+    'attributes' in options
+  ))
     return { enqueue: options }
   const { ifEnded, requestId, timeoutMs: _, attributes: _attributes, ...enqueue } = options
   if (ifEnded !== undefined && currentContext().xid !== undefined)

@@ -46,6 +46,13 @@ export function workflows(ctx: AppContext): Workflows {
       list: bind('list'),
       query: bind('query'),
     }
-    return { value, instance: { start: async () => void (await loading) } }
+    return {
+      value,
+      instance: {
+        start: async () => {
+          await loading
+        },
+      },
+    }
   })
 }

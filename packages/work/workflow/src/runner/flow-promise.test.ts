@@ -19,6 +19,7 @@ const forms: [(one: Promise<unknown>) => Promise<unknown>, string][] = [
   ],
   [(one) => new Promise((resolve, reject) => void one.then(resolve, reject)), '1,1'],
   [async (one) => one, '2,2'],
+  // oxlint-disable-next-line unicorn/no-await-in-promise-methods -- The test counts this await.
   [async (one) => Promise.all([Promise.resolve(await one), one]), '3,1'],
 ]
 

@@ -167,7 +167,13 @@ for (const [name, wrap, ending] of [
   ['then', (one) => one.then(nothing), unread],
   ['finally', (one) => one.finally(nothing), unread],
   ['all', (one) => Promise.all([one, Promise.resolve()]), unread],
-  ['an async function', async (one) => void (await one), unread],
+  [
+    'an async function',
+    async (one) => {
+      await one
+    },
+    unread,
+  ],
   ['catch', (one) => one.catch(nothing), 'succeeded'],
   ['allSettled', (one) => Promise.allSettled([one, Promise.resolve()]), 'succeeded'],
 ] as [string, Wrap, string][]) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { decodeError, encodeError, errorKind, ServerError, toServerError } from './error-packet.ts'
 import { decodeOk, encodeOk, encodePackets, Joiner, packetLength } from './packets.ts'
 import { encodeExecute } from './parameters.ts'
@@ -8,11 +8,11 @@ import { decodeText, encodeText } from './text.ts'
 
 const seeded = { seed: 15, numRuns: 300 }
 
-test('any bytes round-trip through text, and valid UTF-8 stays readable', () => {
+test('any bytes round-trip through text, and valid UTF-8 stays readable', async () => {
   const edges = fc.constantFrom(0x27, 0x80, 0x9f, 0xa0, 0xbf, 0xc0, 0xe0, 0xed, 0xf0, 0xf4, 0x90)
   const characters = fc.constantFrom('a', 'é', '\u0800', '\uFFFD', '😀', '\u{10FFFF}')
   const bytes = fc.array(fc.oneof(edges, fc.nat(255))).map((numbers) => Buffer.from(numbers))
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.string({ unit: characters }), (junk, text) => {
       const given = Buffer.concat([junk, Buffer.from(`'${text}\u{10080}`), junk])
       assert.ok(decodeText(given, 'utf8').includes(`'${text}\u{10080}`))
@@ -44,7 +44,7 @@ test('a message that fills its packets exactly is followed by an empty one', () 
   }
 })
 
-test('OK and error packets round-trip', () => {
+test('OK and error packets round-trip', async () => {
   const counts = fc.oneof(fc.constantFrom(250, 251, 2 ** 16, 2 ** 24), fc.maxSafeNat())
   const summaries = fc.record({
     command: fc.constant(''),
@@ -53,7 +53,7 @@ test('OK and error packets round-trip', () => {
     warningCount: fc.nat(0xffff),
     info: fc.string({ maxLength: 300, size: 'max' }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(summaries, (summary) => {
       assert.deepEqual(decodeOk(encodeOk(2, summary)), { ...summary })
       const error = new ServerError(errorKind.rolledBack, summary.info)

@@ -170,7 +170,10 @@ function createSession(url: URL, schema: string | undefined): Session {
  * this function refuses every login without it.
  */
 async function connect(client: pg.Client, { searchParams }: URL): Promise<void> {
-  if (searchParams.get('channel_binding') !== 'require') return void (await client.connect())
+  if (searchParams.get('channel_binding') !== 'require') {
+    await client.connect()
+    return
+  }
   if (!('enableChannelBinding' in client)) {
     throw new Error('channel_binding=require needs a newer release of pg')
   }

@@ -110,7 +110,8 @@ export class JournalSchema {
       try {
         // IF NOT EXISTS needs the right to create schemas even if this one exists.
         if (!login['is_present']) await this.#query(createSchema(this.#sql, schema))
-        return void (await this.#query(this.#defineMarkTable(schema)))
+        await this.#query(this.#defineMarkTable(schema))
+        return
       } catch (error) {
         const problem = findProblem(error)
         if (problem === 'refused' && attempt < createAttempts) continue

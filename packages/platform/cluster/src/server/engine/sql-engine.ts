@@ -175,7 +175,8 @@ export class SqlEngine implements Engine {
   async #createTable(table: string): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return void (await this.#connection.query(table))
+        await this.#connection.query(table)
+        return
       } catch (error) {
         if (attempt < createAttempts) continue
         const problem = `its tables cannot be created (${messageOf((error as Error).cause)})`

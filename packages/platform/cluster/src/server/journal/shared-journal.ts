@@ -199,7 +199,9 @@ export class SharedJournal implements JournalGroup, StreamLog {
         this.#member!.renewEarly()
         this.wake()
       },
-      poll: () => void (this.epoch === 0 && this.wake()),
+      poll: () => {
+        if (this.epoch === 0) this.wake()
+      },
     })
     this.#running = this.#member.run().catch((error: unknown) => this.end(error as Error))
     await joined.promise

@@ -24,7 +24,9 @@ export async function buildInWorker(
 ): Promise<readonly Snapshot[]> {
   const channel = new BroadcastChannel(randomUUID())
   let isOpen = true
-  const reply = (message: Reply): void => void (isOpen && channel.postMessage(message))
+  const reply = (message: Reply): void => {
+    if (isOpen) channel.postMessage(message)
+  }
   channel.addEventListener('message', (event) => {
     const [method, ...values] = (event as MessageEvent).data as Call
     const call = engine[method] as (...values: unknown[]) => Promise<unknown>

@@ -55,11 +55,12 @@ other damaged bytes to DIR/quarantine, and lists what is lost.`,
     const report = (result: FolderRepair): void =>
       print(isJson ? JSON.stringify(result, undefined, 2) : render(result, isDryRun))
     if (isInDatabase) {
-      return void (await repairDatabase(url, {
+      await repairDatabase(url, {
         isDryRun,
         discardsAll,
         report: (queue) => report({ queue, quarantineDir: queue.keptIn }),
-      }).catch(explainFailure))
+      }).catch(explainFailure)
+      return
     }
     const repairOptions = { isDryRun, isOnlyCopy: options['only-copy'], laterRecords, report }
     const repair = await repairFolder(dir, repairOptions).catch(explainFailure)

@@ -29,7 +29,7 @@ export class Ends {
         ? new TLSSocket(tcpSocket, { ...tlsOptions, isServer: true })
         : tcpSocket
       const { onChange } = this
-      void new Peer(socket, { isClient: false, settings, tcpSocket, onStream, onChange })
+      new Peer(socket, { isClient: false, settings, tcpSocket, onStream, onChange })
     })
     onCleanUp(this.#owner, () => void server.close())
     await once(server.listen(0, '127.0.0.1'), 'listening')

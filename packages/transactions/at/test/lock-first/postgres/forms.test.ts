@@ -6,7 +6,7 @@ import { onCleanUp } from '@settee/test-support/owner'
 import { startRelay, type RelayOptions } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import { runWithXid } from '@settee/tx'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import pg from 'pg'
 import { types, userTypesSql } from '../../support/postgres/type-samples.ts'
 import {
@@ -270,7 +270,7 @@ describe('statements that lock first on PostgreSQL', () => {
     ]
     const insert = `INSERT INTO v VALUES (1, ${columns.map((_, i) => `$${i + 1}`).join()})`
     const rows = fc.tuple(...columns.map((column) => fc.option(column)))
-    const property = fc.asyncProperty(rows, (row) => compare(f, [insert, ...row]))
+    const property = fc.property(rows, (row) => compare(f, [insert, ...row]))
     await fc.assert(property, { seed: 1, numRuns: 25, endOnFailure: true })
     await compare(f, ['INSERT INTO v (id, g) VALUES (1, $1)', '0044-03-15 BC'], missed)
   })

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { isSetteeError, Secret, Span, writeTrace } from '@settee/kit'
 import { latestTime, type Envelope } from '@settee/mq/internal/protocol'
 import { blankEnvelope } from '@settee/test-support/queue'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { toEnvelope, toMessage } from './mapping.ts'
 import { calls, messageQueue, retryPolicy, systemProperties, wireMessage } from './messages.ts'
 import { formatDateTime, isSigned, sign } from './signature.ts'
@@ -15,7 +15,7 @@ const trace = Object.entries(writeTrace({ span, baggage: { user: 'ada' } }, 'mes
   ([name, value]) => ({ name, value }),
 )
 
-test('an envelope round-trips through a RocketMQ message, with its trace separate from its properties', () => {
+test('an envelope round-trips through a RocketMQ message, with its trace separate from its properties', async () => {
   const parts = fc.record({
     topic: text,
     id: text,
@@ -40,7 +40,7 @@ test('an envelope round-trips through a RocketMQ message, with its trace separat
       envelope,
     )
   })
-  fc.assert(roundTrip, { seed: 1, numRuns: 30 })
+  await fc.assert(roundTrip, { seed: 1, numRuns: 30 })
 })
 
 test('high fields, negative numbers, packed lists and floats have the bytes of Protocol Buffers', () => {

@@ -4,7 +4,7 @@ import { Secret } from '@settee/kit'
 import { checkEnvelope } from '@settee/mq/internal/protocol'
 import { blankEnvelope } from '@settee/test-support/queue'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { decodeMessages } from '../../../test/support/remoting-fixture.ts'
 import { decodeFrame, encodeFrame, type Frame } from './frame.ts'
 import { decodeHeartbeat } from './heartbeat.ts'
@@ -34,7 +34,7 @@ function encode(frame: Parameters<typeof encodeFrame>[1]): Buffer {
   return writer.bytes()
 }
 
-test('a frame survives both header formats', () => {
+test('a frame survives both header formats', async () => {
   const property = fc.property(frames, ({ command, ...framing }) => {
     const { code, remark, fields, body, opaque, flag, isBinary } = decodeFrame(
       new ByteReader(encode({ command, ...framing })),
@@ -45,10 +45,10 @@ test('a frame survives both header formats', () => {
       [command.code, command.remark, { ...command.fields }, command.body],
     )
   })
-  fc.assert(property, options)
+  await fc.assert(property, options)
 })
 
-test('a damaged frame is decoded or refused with a typed error', () => {
+test('a damaged frame is decoded or refused with a typed error', async () => {
   const property = fc.property(frames, fc.nat(), fc.nat(255), (frame, position, byte) => {
     const bytes = encode(frame)
     bytes[position % bytes.length] = byte
@@ -58,10 +58,10 @@ test('a damaged frame is decoded or refused with a typed error', () => {
       assert.match((error as { code: string }).code, /^SETTEE_WIRE_(BAD_FRAME|TRUNCATED)$/)
     }
   })
-  fc.assert(property, options)
+  await fc.assert(property, options)
 })
 
-test("the Java client's send header is parsed as JSON.parse does, or left to it", () => {
+test("the Java client's send header is parsed as JSON.parse does, or left to it", async () => {
   const awkward = fc.string({
     unit: fc.constantFrom('"', '\\', '\u0001', '\n', ',', ':', 'j', '东'),
   })
@@ -89,7 +89,7 @@ test("the Java client's send header is parsed as JSON.parse does, or left to it"
     const hasEscape = JSON.stringify(a).includes('\\')
     assert.deepEqual(parseSendHeader(json), hasEscape ? undefined : { ...header, version: 513 })
   })
-  fc.assert(property, options)
+  await fc.assert(property, options)
 })
 
 test('properties are sorted into the kinds of an envelope, and broken items are skipped', () => {
