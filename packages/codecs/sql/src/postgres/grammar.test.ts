@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { createRequire } from 'node:module'
 import { test } from 'node:test'
 import { loadPostgresGrammar, nodeOf, withItemsOf } from './grammar.ts'
 
@@ -32,14 +31,10 @@ test('control characters in strings, names and comments are scanned as they are'
   }
 })
 
-test('a text that exhausts the parser is refused, and the exhausted instance is replaced', async () => {
+test('a text that exhausts the parser is refused, and the next one is parsed', async () => {
   const grammar = await loadPostgresGrammar()
-  const require = createRequire(import.meta.url)
-  const worn: unknown = require('libpg-query')
   assert.throws(() => grammar.parse(`SELECT 1${'+1'.repeat(100_000)}`), {
     code: 'SETTEE_SQL_TOO_DEEP',
   })
-  // Exhausting an instance completely takes forty such texts, which is too slow for a test.
-  assert.equal((await loadPostgresGrammar()).parse('COMMIT').stmts!.length, 1)
-  assert.ok(require('libpg-query') !== worn)
+  assert.equal(grammar.parse('COMMIT').stmts!.length, 1)
 })

@@ -2,7 +2,6 @@
  * PostgreSQL's own grammar (libpg-query: the server's parser and scanner as WebAssembly). It is
  * loaded on first use, which takes about 10 ms and 3 MB.
  */
-import { createRequire } from 'node:module'
 import type * as libpgQuery from 'libpg-query'
 import type { Node, ParseResult, ScanToken, WithClause } from 'libpg-query'
 import { sqlError } from '../errors.ts'
@@ -22,23 +21,13 @@ type Library = typeof libpgQuery
 
 let library: Library
 let loading: Promise<PostgresGrammar> | undefined
-let isReloading = false
-
-/**
- * The library does not escape these characters in its JSON output, so they are replaced with
- * spaces. A space has the same byte length, so offsets are unchanged.
- */
-const unescapedCharacters = /[^\0\t\n\r -\uFFFF]/g
 
 const grammar: PostgresGrammar = {
-  parse: (text) => reloadOnExhaustion(() => library.parseSync(text)),
+  parse: (text) => translateExhaustion(() => library.parseSync(text)),
   scan: (text) => readTokens(scan, text),
 }
 
-/**
- * Returns the grammar. It is loaded once per process, and again after a text has exhausted the
- * parser's stack or memory.
- */
+/** Returns the grammar, which is loaded once per process. */
 export function loadPostgresGrammar(): Promise<PostgresGrammar> {
   return (loading ??= import('libpg-query').then(useLibrary))
 }
@@ -51,44 +40,23 @@ async function useLibrary(newLibrary: Library): Promise<PostgresGrammar> {
 
 function scan(text: string): readonly ScanToken[] {
   // The scanner does not accept an empty text.
-  return text === ''
-    ? []
-    : reloadOnExhaustion(() => library.scanSync(text.replaceAll(unescapedCharacters, ' ')).tokens)
+  return text === '' ? [] : translateExhaustion(() => library.scanSync(text).tokens)
 }
 
-/**
- * Runs a call of the library, and reloads the library if the call runs out of stack or memory. A
- * WebAssembly instance does not recover from that, and after several such texts it could no longer
- * parse anything. The old instance is used only until the new instance has loaded.
- */
-function reloadOnExhaustion<Result>(call: () => Result): Result {
-  const { exitCode } = process
+function translateExhaustion<Result>(call: () => Result): Result {
   try {
     return call()
   } catch (cause) {
-    if (!/^(?:RangeError|RuntimeError|ExitStatus)$/.test((cause as Error).name)) throw cause
-    // When out of memory the library calls exit(), which sets the process's exit code.
-    process.exitCode = exitCode
-    if (!isReloading) loading = reload()
+    if (!isExhaustion(cause as Error)) throw cause
     const message = 'the text is nested too deeply or too large for the parser; split it up'
     throw sqlError('SETTEE_SQL_TOO_DEEP', message, { cause })
   }
 }
 
-async function reload(): Promise<PostgresGrammar> {
-  isReloading = true
-  try {
-    const require = createRequire(import.meta.url)
-    for (const file of ['libpg-query', 'libpg-query/wasm/libpg-query.js']) {
-      Reflect.deleteProperty(require.cache, require.resolve(file))
-    }
-    return await useLibrary(require('libpg-query') as Library)
-  } catch {
-    // A bundled application cannot load a new instance. The old instance keeps working for a while.
-    return grammar
-  } finally {
-    isReloading = false
-  }
+/** The library has no error codes. After such an error it replaces its WebAssembly instance. */
+function isExhaustion({ name, message }: Error): boolean {
+  if (name === 'SqlError') return message === 'stack depth limit exceeded'
+  return name === 'RuntimeError' || message.includes('WASM memory')
 }
 
 /** One statement as a tree: an object whose only key is its kind. */
