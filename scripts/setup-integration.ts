@@ -35,9 +35,14 @@ const installCommand = `apt-get update && apt-get install -y --no-install-recomm
 /** Programs that may be installed in any way, each with the Debian package that provides it. */
 const programs: Readonly<Record<string, readonly [debianPackage: string, purpose: string]>> = {
   etcd: ['etcd-server', 'is a peer in the benchmarks of Raft, the registry and the configuration'],
-  java: ['openjdk-17-jdk-headless', 'runs the Seata clients and servers of the interop runs'],
-  mvn: ['maven', 'builds the Java side of the interop runs'],
-  pip3: ['python3-pip', 'installs the Python clients of Nacos and RocketMQ for the interop runs'],
+}
+
+/** Debian's versions of these are too old. Each has its oldest version, and the words that print it. */
+const toolchains: Readonly<Record<string, readonly [version: string, ...words: string[]]>> = {
+  go: ['1.27', 'version'],
+  java: ['25', '--version'],
+  mvn: ['3.10', '--version'],
+  python3: ['3.15', '--version'],
 }
 
 /** Folders with a lock file of their own. */
@@ -46,7 +51,7 @@ const projects = ['orms', 'drivers/lowest', 'drivers/newest', 'drivers/too-old']
 // A failed step does not stop the others, so that one run reports everything that is missing.
 const statuses = [
   installDebianPackages(),
-  checkGo(),
+  ...Object.entries(toolchains).map(([program, words]) => checkToolchain(program, ...words)),
   ...projects.map(installProject),
   await installMysql(),
   installPooler(),
@@ -82,13 +87,11 @@ function installDebianPackages(): number {
   return result.status ?? 1
 }
 
-/** Debian 12 has Go 1.19. From 1.21 on, Go downloads the version that a module asks for. */
-function checkGo(): number {
-  const { stdout } = spawnSync('go', ['version'], { encoding: 'utf8' })
-  if (Number(/go1\.(\d+)/.exec(stdout)?.[1]) >= 21) return 0
-  console.log(
-    'missing: Go 1.21 or later, which builds the Go peers. Install it from https://go.dev/dl',
-  )
+function checkToolchain(program: string, oldest: string, ...words: string[]): number {
+  const { stdout } = spawnSync(program, words, { encoding: 'utf8' })
+  const version = /\d+(\.\d+)*/.exec(stdout ?? '')?.[0] ?? '0'
+  if (version.localeCompare(oldest, 'en', { numeric: true }) >= 0) return 0
+  console.log(`missing: ${program} ${oldest} or later, which builds or runs the peers of the tests`)
   return 1
 }
 

@@ -39,6 +39,17 @@ jobs:
         with:
           go-version: '1.27'
           cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: '25'
+      - uses: actions/setup-python@v6
+        with:
+          python-version: '3.15'
+      - name: Install Maven
+        run: >-
+          curl -fsSL https://archive.apache.org/dist/maven/maven-3/3.10.3/binaries/apache-maven-3.10.3-bin.tar.gz
+          | tar -xz -C /usr/local --strip-components=1
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -85,7 +85,7 @@ function runMaven(folder: string, profile: string): void {
   const isMissing = (maven.error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT'
   throw new Error(
     isMissing
-      ? 'interop needs a JDK 17 and Maven: install them with "npm run setup:integration"'
+      ? 'interop needs a JDK 25 and Maven; "npm run setup:integration" reports what is missing'
       : `mvn -P ${profile} compile failed in ${folder}:\n${maven.stdout}${maven.stderr}`,
     { cause: maven.error },
   )

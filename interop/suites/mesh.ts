@@ -12,4 +12,4 @@ export const testSets: Suite['testSets'] = {
   wasm: () => import('./mesh/wasm/run.ts'),
 }
 
-export const shortTestSets: readonly string[] = ['java', 'upgrade']
+export const shortTestSets: readonly string[] = ['registration', 'upgrade']

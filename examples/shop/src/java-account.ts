@@ -82,7 +82,7 @@ export class JavaAccount {
       '-Xmx256m',
       '-XX:+UseSerialGC',
       '-XX:TieredStopAtLevel=1',
-      // SOFARPC's Hessian needs these on Java 17.
+      // SOFARPC's Hessian needs these from Java 17 on.
       ...['lang', 'util', 'math'].map((part) => `--add-opens=java.base/java.${part}=ALL-UNNAMED`),
       `-Duser.home=${folder}`,
       `-Dservice.default.grouplist=${controlPlane.addressOf(0, 'tx')}`,

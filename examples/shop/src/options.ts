@@ -24,7 +24,7 @@ export const schema = {
     type: 'boolean',
     default: false,
     summary:
-      'Run the account service in Java, on SOFARPC and Seata, with PostgreSQL in place of SQLite. It needs a clone of Settee, JDK 17 and Maven.',
+      'Run the account service in Java, on SOFARPC and Seata, with PostgreSQL in place of SQLite. It needs a clone of Settee, JDK 25 and Maven.',
   },
   mesh: {
     type: 'boolean',

@@ -17,14 +17,14 @@ const furtherClients: readonly Client[] = [
 ]
 const triple: Client = { name: 'triple', transport: 'tri' }
 
-export async function runTestSet(report: Report, { all, short }: TestSetOptions): Promise<void> {
+export async function runTestSet(report: Report, { all }: TestSetOptions): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const peers = await startPeers(
     stack,
     all ? [...usualClients, ...furtherClients, triple] : usualClients,
   )
   report.peer('SOFARPC', '5.13.2, and Dubbo 3.3.7, with Seata 2.6.0')
-  if (!short) await checkCalls(report, peers, all)
+  await checkCalls(report, peers, all)
   await checkUpgrades(report.group('java, plaintext'), peers, 'plaintext')
   if (!all) return
   await checkUpgrades(report.group('java, mutual TLS'), peers, 'mtls')

@@ -75,7 +75,7 @@ export async function runTestSet(report: Report, { capture }: TestSetOptions): P
 
 async function compile(project: Project, sources: string, output: string): Promise<void> {
   const jvmOptions = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC']
-  const options = ['-encoding', 'UTF-8', '--release', '17', '-parameters', '-g:none', '-d', output]
+  const options = ['-encoding', 'UTF-8', '--release', '25', '-parameters', '-g:none', '-d', output]
   const files = globSync('**/*.java', { cwd: sources }).map((name) => join(sources, name))
   await succeed(project.run('javac', [...jvmOptions, ...options, ...files]))
 }

@@ -1,6 +1,6 @@
 module settee/interop/go-kit
 
-go 1.24.13
+go 1.27
 
 require (
 	github.com/dapr/kit v0.17.0

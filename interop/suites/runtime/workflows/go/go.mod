@@ -1,6 +1,6 @@
 module settee.interop/workflows
 
-go 1.26.0
+go 1.27
 
 require (
 	github.com/dapr/durabletask-go v0.16.1-0.20261109153237-98658f38d8cb
