@@ -133,7 +133,7 @@ test('an error that arrives after its file has ended names that file', async () 
     [1, 0, 0],
     [1, 1, 0],
   ])
-  assert.match(results[1]!.reports[0]!, /file-0.mts" .*too late/)
+  assert.match(results[1]!.reports[0]!, /Test "a" at \S*file-0\.mts.*too late/)
 })
 
 test('a hanging test is killed after the silence limit and named', async () => {

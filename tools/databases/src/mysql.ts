@@ -81,6 +81,9 @@ const launchSettings: readonly string[] = [
   '--mysqlx=OFF',
   // The binary log is on by default, and without this a stored function may not write.
   '--log-bin-trust-function-creators',
+  // Without TLS, each client would need `allowPublicKeyRetrieval` for MySQL's default plugin.
+  '--mysql-native-password=ON',
+  '--authentication-policy=mysql_native_password',
 ]
 
 const settings: readonly string[] = [

@@ -47,3 +47,18 @@ test('semi-synchronous replication that has fallen back is a risk', async () => 
   const { engine } = await fixture.writer()
   assert.equal((await engine.findRisks()).at(-1)?.setting, `${prefix}_status = OFF`)
 })
+
+if (isMysql) {
+  test("without TLS, MySQL's default login needs the option that its refusal names", async () => {
+    await using fixture = new JournalFixture(server.url)
+    const sql = await fixture.sql()
+    await sql("CREATE USER modern IDENTIFIED WITH caching_sha2_password BY 'hush-hush'")
+    await sql('GRANT ALL ON *.* TO modern')
+    const url = Object.assign(new URL(server.url), { username: 'modern', password: 'hush-hush' })
+    await using refused = new JournalFixture(url.href)
+    await assert.rejects(refused.writer(), /allowPublicKeyRetrieval/)
+    await using allowed = new JournalFixture(`${url.href}?allowPublicKeyRetrieval=true`)
+    const { engine, fence } = await allowed.writer()
+    assert.equal(await engine.append(fence, batchOf(origin, 'x')), true)
+  })
+}

@@ -16,7 +16,10 @@ const { copyTemplate } = await import(
 
 before(() => pack(join(scratch, 'packed')))
 
-for (const template of ['fastify', 'minimal', 'nestjs', 'single', 'two-services']) {
+/** The least number of tests in each template. */
+const testCounts = { fastify: 2, minimal: 2, nestjs: 2, single: 2, 'two-services': 1 }
+
+for (const [template, testCount] of Object.entries(testCounts)) {
   test(`${template} of ${name}: its type check and its tests pass`, async () => {
     const project = new Project(join(scratch, template))
     await copyTemplate(project.folder, 'shop', template)
@@ -25,6 +28,6 @@ for (const template of ['fastify', 'minimal', 'nestjs', 'single', 'two-services'
     project.write({ 'package.json': { ...manifest, name: 'shop' } })
     await project.run('npm', 'install')
     await project.run('npm', 'run', 'typecheck')
-    await assertOwnTestsPass(project)
+    await assertOwnTestsPass(project, testCount)
   })
 }

@@ -15,10 +15,10 @@ export async function initTemplate(
   return new Project(folder)
 }
 
-/** Runs the project's own tests, and fails unless there are some and all pass. */
-export async function assertOwnTestsPass(project: Project): Promise<void> {
+/** Runs the project's own tests, and fails unless there are at least `minCount` and all pass. */
+export async function assertOwnTestsPass(project: Project, minCount = 2): Promise<void> {
   const { stdout } = await project.run('npm', 'test')
-  assert.match(stdout, /^ℹ pass [2-9]\n^ℹ fail 0\n/m)
+  assert.ok(Number(/^ℹ pass (\d+)\nℹ fail 0\n/m.exec(stdout)?.[1]) >= minCount, stdout)
 }
 
 /** Copies a NestJS service without Settee into a project of the template, to use its packages. */

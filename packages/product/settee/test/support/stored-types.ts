@@ -57,7 +57,7 @@ defineSaga('a')
   })
   .step('next', { kind: 'query', run: ({ order }) => typeOf(order).is<OrderData>(true) })
 
-const _typeChecks = [
+export const typeChecks = [
   <T>(run: () => Promise<T>): Promise<Stored<T>> => flow.step('a', run),
   (): Promise<{ state: 'paid' | 'open' }> => flow.step('a', () => ({ state: 'paid' })),
   async <T>(run: () => Promise<T | null>, other: T): Promise<T> =>

@@ -13,7 +13,7 @@ const args = [...managedServiceArguments, '--max-allowed-packet=256K']
 const server = await withConnections(await startMysql({ args }))
 after(() => server.stop())
 const root = await server.connect()
-const user = { user: 'app', password: 'hush-hush' }
+const user = { user: 'app', password: 'hush-hush', allowPublicKeyRetrieval: true }
 await root.query('CREATE USER app IDENTIFIED WITH caching_sha2_password BY ?', [user.password])
 await root.query('GRANT SELECT, INSERT, UPDATE, DELETE, TRIGGER ON `at%`.* TO app')
 
