@@ -164,6 +164,17 @@ test('a connection has transactions, ping, prepare and reset, in the order of th
   assert.deepEqual(await askEach(cluster, names), [[], []])
 })
 
+test('repeating prepare() leaves no further statements on a shard', async (t) => {
+  await using connection = await (await open(t, { connectionLimit: 1 })).getConnection()
+  const [shard] = Object.values(poolsOf())
+  t.after(() => shard!.end())
+  const countAfterPrepare = async (): Promise<unknown> => {
+    await (await connection.prepare('SELECT made FROM item WHERE owner = ?')).close()
+    return (await shard!.query("SHOW GLOBAL STATUS LIKE 'Com_stmt_prepare'"))[0]
+  }
+  assert.deepEqual(await countAfterPrepare(), await countAfterPrepare())
+})
+
 test('session state from an unparsed statement does not leak to the next user', async (t) => {
   const pool = await open(t, { connectionLimit: 1 })
   const first = await pool.getConnection()

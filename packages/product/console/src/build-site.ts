@@ -103,6 +103,8 @@ async function buildSite({ build }: Pick<typeof Vite, 'build'>): Promise<void> {
         // Reads only the modules of antd and its icons that the console uses, which is about a
         // seventh of them.
         experimental: { lazyBarrel: true },
+        // This package lacks `sideEffects: false`, so antd's button would bring all of it.
+        treeshake: { moduleSideEffects: [{ test: /@rc-component[\\/]form/, sideEffects: false }] },
         output: { codeSplitting: { groups: chunkGroups } },
       },
     },

@@ -13,6 +13,7 @@ export { emitterBehind } from './mariadb-driver.ts'
 export {
   callbackPoolOf,
   isExecute,
+  cacheIfPrepare,
   isPrepare,
   isQuery,
   readsBinaryLog,

@@ -14,6 +14,7 @@ import { refuse } from '../refuse.ts'
 import { StatementQueue } from './statement-queue.ts'
 import { Mysql2Call } from './mysql2-call.ts'
 import {
+  cacheIfPrepare,
   isExecute,
   isPrepare,
   isQuery,
@@ -152,6 +153,7 @@ export class Mysql2Interception {
     const send = this.#send
     const connection = this.#connection
     if (this.#isInternalCommand) {
+      cacheIfPrepare(command)
       send.call(connection, command)
       return command
     }

@@ -190,6 +190,14 @@ export function isPrepare(command: Mysql2Command): boolean {
 }
 
 /**
+ * Makes a PREPARE command use the driver's cache, in which `unprepare` finds the statement. Recent
+ * releases cache only for `execute`, so each `prepare` would leave a statement on the server.
+ */
+export function cacheIfPrepare(command: Mysql2Command): void {
+  if (isPrepare(command)) Object.assign(command, { useCache: true })
+}
+
+/**
  * Whether the command is COM_CHANGE_USER or COM_RESET_CONNECTION, after which the server rolls back
  * and discards the session state.
  */

@@ -5,7 +5,7 @@
  */
 import { PassThrough } from 'node:stream'
 import { override } from '@settee/drivers/internal'
-import type { Mysql2Command, Mysql2Pool } from '@settee/drivers/internal/mysql'
+import { cacheIfPrepare, type Mysql2Command, type Mysql2Pool } from '@settee/drivers/internal/mysql'
 import { currentContext } from '@settee/kit/internal'
 import { ignore, bindWaiter } from '../pending-work.ts'
 import type { Router } from '../ports.ts'
@@ -49,6 +49,7 @@ export function adoptConnection(connection: Connection, router: Router): void {
     _handshakePacket: {},
     authorized: true,
     addCommand(command: Mysql2Command) {
+      cacheIfPrepare(command)
       if (isExecuting && pendingPrepare === undefined) return (pendingPrepare = command)
       const prepareCommand = pendingPrepare
       pendingPrepare = undefined
