@@ -190,8 +190,8 @@ export function isPrepare(command: Mysql2Command): boolean {
 }
 
 /**
- * Makes a PREPARE command use the driver's cache, in which `unprepare` finds the statement. Recent
- * releases cache only for `execute`, so each `prepare` would leave a statement on the server.
+ * Makes a PREPARE command use the driver's cache, in which `unprepare` finds the statement. From
+ * 3.25.0 on it caches only for `execute`, so each `prepare` would leave a statement on the server.
  */
 export function cacheIfPrepare(command: Mysql2Command): void {
   if (isPrepare(command)) Object.assign(command, { useCache: true })
