@@ -8,7 +8,6 @@
 import { once } from 'node:events'
 import { suite } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { importSources } from './import-sources.ts'
 import { files, send } from './reporter.ts'
 
 // The runner has ended, so this process and its children are no longer needed.
@@ -17,6 +16,6 @@ process.channel?.unref()
 
 for (const file of process.argv.slice(2)) {
   await send({ type: 'start', file })
-  suite(file, () => importSources(pathToFileURL(file).href))
+  suite(file, () => import(pathToFileURL(file).href))
   await once(files, 'end')
 }
