@@ -32,8 +32,9 @@ export class ResponseReader {
   }
 
   /** Called with each packet before the driver reads it. */
-  read(packet: Mysql2Packet | undefined): void {
-    if (packet === undefined) return
+  read(packet: Mysql2Packet | null | undefined): void {
+    // A command starts without a packet: with null if it is pipelined, and otherwise with undefined.
+    if (!packet) return
     this.#packet = packet
     this.#offset = packet.offset
     if (!packet.isEOF()) return

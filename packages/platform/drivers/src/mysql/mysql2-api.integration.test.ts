@@ -259,6 +259,15 @@ const calls: readonly ApiCall<mysql.PoolOptions, mysql.Pool, mysql.Connection>[]
     ],
   },
   {
+    name: 'a statement that is pipelined behind the query that the driver sends after a reset',
+    options: { pipelining: true },
+    sees: ['SELECT 1 AS one'],
+    run: async ({ connection }) => [
+      await settled(connection.promise().reset()),
+      await callbackOutcome((done) => connection.query('SELECT 1 AS one', done)),
+    ],
+  },
+  {
     name: 'commands that are no statements',
     sees: ['SELECT 1 AS one'],
     run: async ({ connection }) => [

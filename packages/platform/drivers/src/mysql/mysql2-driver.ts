@@ -15,7 +15,7 @@ export interface Mysql2Command extends EventEmitter {
   emit: Emit
   onResult?: ResultCallback | undefined
   /** Called with each packet of the response. */
-  execute: (packet: Mysql2Packet | undefined, connection: Mysql2Connection) => boolean
+  execute: (packet: Mysql2Packet | null | undefined, connection: Mysql2Connection) => boolean
 }
 
 /** COM_QUERY. The values are already formatted into `sql`. */
