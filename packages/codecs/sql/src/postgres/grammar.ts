@@ -2,7 +2,6 @@
  * PostgreSQL's own grammar (libpg-query: the server's parser and scanner as WebAssembly). It is
  * loaded on first use, which takes about 10 ms and 3 MB.
  */
-import type * as libpgQuery from 'libpg-query'
 import type { Node, ParseResult, ScanToken, WithClause } from 'libpg-query'
 import { sqlError } from '../errors.ts'
 import { readTokens, type SqlText } from './sql-text.ts'
@@ -17,30 +16,23 @@ export interface PostgresGrammar {
   scan(text: string): SqlText
 }
 
-type Library = typeof libpgQuery
-
-let library: Library
 let loading: Promise<PostgresGrammar> | undefined
-
-const grammar: PostgresGrammar = {
-  parse: (text) => translateExhaustion(() => library.parseSync(text)),
-  scan: (text) => readTokens(scan, text),
-}
 
 /** Returns the grammar, which is loaded once per process. */
 export function loadPostgresGrammar(): Promise<PostgresGrammar> {
-  return (loading ??= import('libpg-query').then(useLibrary))
+  return (loading ??= createGrammar())
 }
 
-async function useLibrary(newLibrary: Library): Promise<PostgresGrammar> {
-  await newLibrary.loadModule()
-  library = newLibrary
-  return grammar
-}
-
-function scan(text: string): readonly ScanToken[] {
+async function createGrammar(): Promise<PostgresGrammar> {
+  const library = await import('libpg-query')
+  await library.loadModule()
   // The scanner does not accept an empty text.
-  return text === '' ? [] : translateExhaustion(() => library.scanSync(text).tokens)
+  const scan = (text: string): readonly ScanToken[] =>
+    text === '' ? [] : translateExhaustion(() => library.scanSync(text).tokens)
+  return {
+    parse: (text) => translateExhaustion(() => library.parseSync(text)),
+    scan: (text) => readTokens(scan, text),
+  }
 }
 
 function translateExhaustion<Result>(call: () => Result): Result {
