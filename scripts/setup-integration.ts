@@ -16,6 +16,7 @@ import { rootDirectory } from './tool.ts'
 /** Debian packages, each with its purpose. */
 const debianPackages: Readonly<Record<string, string>> = {
   'chromium-headless-shell': 'is Chromium without its own windows, and shows the console',
+  'etcd-server': 'is a peer in the benchmarks of Raft, the registry and the configuration',
   'fonts-noto-cjk': 'shows the console in Chinese',
   haproxy: 'is a peer in the benchmark of the sidecar',
   iproute2: 'sets up the network namespaces of the tests',
@@ -31,11 +32,6 @@ const debianPackages: Readonly<Record<string, string>> = {
 }
 
 const installCommand = `apt-get update && apt-get install -y --no-install-recommends`
-
-/** Programs that may be installed in any way, each with the Debian package that provides it. */
-const programs: Readonly<Record<string, readonly [debianPackage: string, purpose: string]>> = {
-  etcd: ['etcd-server', 'is a peer in the benchmarks of Raft, the registry and the configuration'],
-}
 
 /** Debian's versions of these are too old. Each has its oldest version, and the words that print it. */
 const toolchains: Readonly<Record<string, readonly [version: string, ...words: string[]]>> = {
@@ -62,14 +58,8 @@ process.exitCode = statuses.find((status) => status !== 0) ?? 0
 function installDebianPackages(): number {
   const missing = Object.keys(debianPackages).filter((name) => !isInstalled(name))
   for (const name of missing) console.log(`missing: ${name}, which ${debianPackages[name]}`)
-  for (const [program, [name, purpose]] of Object.entries(programs)) {
-    if (canRun(program)) continue
-    console.log(`missing: ${program}, which ${purpose}`)
-    missing.push(name)
-  }
   if (missing.length === 0) {
-    const names = [...Object.keys(debianPackages), ...Object.keys(programs)]
-    console.log(`these are installed: ${names.join(', ')}`)
+    console.log(`these are installed: ${Object.keys(debianPackages).join(', ')}`)
     return 0
   }
   const command = `${installCommand} ${missing.join(' ')}`
