@@ -40,7 +40,7 @@ export type QueryClass = new (
   callback: ResultCallback,
 ) => Omit<QueryCommand, 'emit' | 'execute'> & {
   emit(name: string | symbol, ...args: unknown[]): boolean
-  execute(packet: Mysql2Packet | undefined, connection: Mysql2Connection): boolean
+  execute(packet: Mysql2Packet | null | undefined, connection: Mysql2Connection): boolean
   /** The method that handles the next packet. */
   readonly next: unknown
   /** Handles a row, or the end of the rows. Returns the method for the next packet. */

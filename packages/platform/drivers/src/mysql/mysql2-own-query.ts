@@ -62,7 +62,10 @@ export const internalQueryClassOf = memoize(({ createQuery }: QueryFactory): Int
       this.#results = results
     }
 
-    override execute(packet: Mysql2Packet | undefined, connection: Mysql2Connection): boolean {
+    override execute(
+      packet: Mysql2Packet | null | undefined,
+      connection: Mysql2Connection,
+    ): boolean {
       this.#reader.read(packet)
       return super.execute(packet, connection)
     }

@@ -170,7 +170,7 @@ function extendQuery(
      * the `row` of the base class.
      */
     override execute = (
-      packet: Mysql2Packet | undefined,
+      packet: Mysql2Packet | null | undefined,
       connection: Mysql2Connection,
     ): boolean => {
       const basePrototype = Query.prototype as DriverQuery
