@@ -8,7 +8,7 @@ import {
   coverResult,
   currentContext,
   callWithContext,
-  trackWork,
+  trackSql,
   type RequestContext,
 } from '@settee/kit/internal'
 
@@ -46,7 +46,7 @@ const firstWords = /^\s*[a-z]+(?: +(?:into |from )? *[a-z_"`][\w."`]*)?/i
 export function trackStatement<Result>(text: unknown, result: Promise<Result>): Promise<Result> {
   if (currentContext().xid === undefined) return result
   const [name = 'a statement'] = typeof text === 'string' ? (firstWords.exec(text) ?? []) : []
-  return trackWork(name.trim(), result)
+  return trackSql(name.trim(), result)
 }
 
 /** Calls a pool's method that lends a connection, and counts the wait as a statement. */

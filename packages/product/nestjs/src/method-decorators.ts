@@ -25,6 +25,7 @@ const transactionOptionNames: OptionNames<GlobalTransactionOptions> = {
   timeoutMs: true,
   propagation: true,
   onRollback: true,
+  retryOnConflict: true,
   isOrderFixed: true,
 }
 

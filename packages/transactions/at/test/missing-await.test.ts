@@ -30,13 +30,14 @@ describe('a missing await causes no unhandled rejection', () => {
       const run = fixture.tx.run({ name }, async () => {
         results.push(call(fixture, client), call(fixture, client))
       })
-      await assert.rejects(run, { code: 'SETTEE_TX_NOT_AWAITED' })
+      const refusal = assert.rejects(run, { code: 'SETTEE_TX_NOT_AWAITED' })
+      await until(() => results.length > 0)
       await fixture.plain.query('COMMIT')
+      await refusal
       // A handler would hide the fault.
       await until(() => results.every((result) => inspect(result).includes('<rejected>')))
       assert.equal(await fixture.money(), 100)
-      for (const result of results)
-        await assert.rejects(result, { code: 'SETTEE_TX_BRANCH_REFUSED' })
+      for (const result of results) await assert.rejects(result, { code: 'SETTEE_TX_NOT_AWAITED' })
     })
   }
 })

@@ -26,15 +26,6 @@ export const txErrors = {
     retryable: true,
     summary: 'Another global transaction holds a row; try again after it has ended.',
   },
-  SETTEE_TX_NOT_AWAITED: {
-    retryable: false,
-    summary:
-      'When a global transaction was to commit, a call or statement was still running, or the error status of a request had not been checked.',
-  },
-  SETTEE_TX_ROLLED_BACK: {
-    retryable: true,
-    summary: 'The global transaction was rolled back instead of committed.',
-  },
   SETTEE_TX_OUTCOME_UNKNOWN: {
     retryable: false,
     summary: 'The coordinator did not answer; the outcome is decided there and will be applied.',
@@ -84,10 +75,6 @@ export const txErrors = {
   SETTEE_TX_ROLLBACK_FAILED: {
     retryable: false,
     summary: 'The rollback could not be delivered, or a branch cannot be rolled back.',
-  },
-  SETTEE_TX_PROPAGATION: {
-    retryable: false,
-    summary: 'The call requires a global transaction and has none, or forbids one and has one.',
   },
   SETTEE_TX_CLOSED: { retryable: false, summary: 'The transaction client was closed.' },
 

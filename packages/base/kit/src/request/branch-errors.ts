@@ -1,3 +1,6 @@
+/** The error codes of `tx` that the layers below it also raise. */
+import { defineErrors, type ErrorFactory } from '../errors.ts'
+
 /** The error codes of `tx` that the driver layer below it also raises. */
 export const branchErrors = {
   SETTEE_TX_UNSUPPORTED_SQL: {
@@ -14,4 +17,19 @@ export const branchErrors = {
     summary:
       'The pool cannot run a query, because of wrong parameters or a client in the wrong state.',
   },
+  SETTEE_TX_NOT_AWAITED: {
+    retryable: false,
+    summary:
+      'The function of a global transaction has ended without awaiting a write or call, or without checking the error status of a request.',
+  },
+  SETTEE_TX_ROLLED_BACK: {
+    retryable: true,
+    summary: 'The global transaction was rolled back instead of committed.',
+  },
+  SETTEE_TX_PROPAGATION: {
+    retryable: false,
+    summary: 'The call requires a global transaction and has none, or forbids one and has one.',
+  },
 } as const
+
+export const branchError: ErrorFactory<keyof typeof branchErrors> = defineErrors(branchErrors)

@@ -27,6 +27,15 @@ export const currentWork: unique symbol = Symbol.for('settee.currentWork')
  */
 export const skipsPropagation: unique symbol = Symbol.for('settee.skipsPropagation')
 
+/** The context key of the current `ScopePart`; see transaction-scope.ts. */
+export const scopePart: unique symbol = Symbol.for('settee.scopePart')
+
+interface ScopeEnd {
+  readonly [scopePart]?: {
+    readonly scope: { readonly hasEnded: boolean; readonly deadlineMs: number | undefined }
+  }
+}
+
 /** One attempt at a piece of work. Each attempt is a new object with the same idempotency key. */
 export interface WorkAttempt {
   readonly idempotencyKey: string
@@ -75,7 +84,12 @@ const emptyContext: RequestContext = Object.freeze({})
 
 /** The context of the current request; an empty context outside a request. */
 export function currentContext(): RequestContext {
-  return storage.getStore() ?? emptyContext
+  const context: RequestContext & ScopeEnd = storage.getStore() ?? emptyContext
+  const scope = context[scopePart]?.scope
+  if (scope?.hasEnded !== true || context.deadlineMs === undefined) return context
+  // Nobody waits for work that has outlasted the function of a global transaction.
+  const { deadlineMs, ...withoutDeadline } = context
+  return deadlineMs === scope.deadlineMs ? withoutDeadline : context
 }
 
 /** The verified caller of the current request; undefined if it has no identity, or outside a request. */

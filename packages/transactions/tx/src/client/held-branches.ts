@@ -6,7 +6,7 @@
  * So a branch asks the coordinator for its position, which needs no flush. It need not ask in the
  * turn of the event loop in which the transaction began, because no other branch can exist yet.
  */
-import { currentContext, isSetteeError, messageOf } from '@settee/kit/internal'
+import { currentContext, currentPart, isSetteeError, messageOf } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { CarryOffer, maxCarriedBytes, maxCarriedCount } from '../protocol/carried.ts'
 import type { CarriedBranch } from '../protocol/carried.ts'
@@ -19,10 +19,11 @@ import {
   rollBackByXid,
   type TransactionStatus,
 } from './by-xid.ts'
+import { encodeApplicationData } from './application-data.ts'
 import { checkOutsideCallersTry } from './callers-try.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
 import type { BranchRegistration } from './resource.ts'
-import { encodeApplicationData, type ResourceManager } from './resource-manager.ts'
+import type { ResourceManager } from './resource-manager.ts'
 import type { RollbackOutcome } from './rollback-outcome.ts'
 import { describeRollbackReason } from './rollback-reason.ts'
 import type { TransactionManager } from './transaction-manager.ts'
@@ -125,8 +126,10 @@ export class HeldBranches {
       previousDecision?.catch(() => {}),
     ])
     if (position === undefined) this.#isOpen = false
-    else if (this.#isOpen)
+    else if (this.#isOpen) {
+      currentPart()?.beginWrite(`a branch of "${resourceId}"`)
       this.#branches.push({ position, resourceId, applicationData, registration })
+    }
     return this.#isOpen
   }
 

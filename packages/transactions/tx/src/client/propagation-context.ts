@@ -6,6 +6,7 @@
 import { currentContext, maxXidLength, PendingWork, runWithContext } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
+import { withoutXid } from './propagation.ts'
 
 /**
  * Runs `work` in the global transaction `xid`. If the caller sent no xid, `work` runs outside any
@@ -17,7 +18,7 @@ import { txMessageCatalog } from '../message-catalog.ts'
  * the caller would commit without it.
  */
 export function runWithXid<Result>(xid: string | undefined, work: () => Result): Result {
-  const { xid: _outerXid, tccTryXid: _tccTryXid, ...context } = currentContext()
+  const context = withoutXid(currentContext())
   const isUsable = xid !== undefined && xid !== '' && xid.length <= maxXidLength
   if (!isUsable) return runWithContext(context, work)
   const joinedContext = { ...context, xid }

@@ -10,6 +10,7 @@
  *     NEVER           runs without       SETTEE_TX_PROPAGATION
  *     MANDATORY       SETTEE_TX_...      joins it
  */
+import { currentPart, runWithContext, type RequestContext } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
 
 /** How work relates to the surrounding global transaction. The names are those of Seata. */
@@ -60,4 +61,25 @@ export function stepPropagation(
         `propagation must be one of Seata's values, such as REQUIRED, not ${String(propagation)}`,
       )
   }
+}
+
+/** Runs `work` in the transaction of `context`, if any, which cannot commit half of `work`. */
+export async function runJoined<Result>(
+  name: string,
+  context: RequestContext,
+  work: () => Result | PromiseLike<Result>,
+): Promise<Result> {
+  const joined = currentPart(context)?.openPart(context)
+  if (joined === undefined) return work()
+  try {
+    return await runWithContext(joined.context, work)
+  } catch (error) {
+    joined.part.fail(name, error)
+    throw error
+  }
+}
+
+export function withoutXid(context: RequestContext): RequestContext {
+  const { xid: _xid, tccTryXid: _tccTryXid, ...rest } = context
+  return rest
 }

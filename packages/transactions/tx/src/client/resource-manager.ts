@@ -14,7 +14,6 @@ import {
   countRange,
   currentContext,
   durationRange,
-  formatSpan,
   isSetteeError,
   lockOnlyXid,
   numberOptions,
@@ -47,12 +46,13 @@ import {
   type TransactionResult,
   type UndoLogDeleteRequest,
 } from '../protocol/index.ts'
+import { encodeApplicationData, traceForPhaseTwo } from './application-data.ts'
 import { callWithRetry } from './call-with-retry.ts'
 import { BranchQueue, buildRetryResponse } from './branch-queue.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
-import { checkOutsideCallersTry } from './callers-try.ts'
+import { ScopeWrites } from './scope-writes.ts'
 import { watchOrphans } from './orphan-watch.ts'
-import type { BranchPort, BranchRegistration, InternalRegistration, Resource } from './resource.ts'
+import type { BranchPort, BranchRegistration, Resource } from './resource.ts'
 import { isDatabaseResource, ResourceGroup, type DatabaseResource } from './resource-group.ts'
 import { lockConflictError } from './lock-conflict.ts'
 
@@ -83,6 +83,7 @@ const leaveTimeoutMs = 1000
 const lockBackoff = { minMs: 10, maxMs: 200 }
 
 export class ResourceManager implements BranchPort {
+  readonly writes: ScopeWrites
   readonly #link: CoordinatorLink
   readonly #onWarning: ResourceManagerOptions['onWarning']
   readonly #limits: Readonly<Record<keyof typeof limitTable, number>>
@@ -95,6 +96,7 @@ export class ResourceManager implements BranchPort {
   /** @throws SETTEE_TX_BAD_OPTION. */
   constructor(link: CoordinatorLink, options: ResourceManagerOptions) {
     this.#link = link
+    this.writes = new ScopeWrites(options.onWarning)
     this.#onWarning = options.onWarning
     this.#limits = numberOptions('', options, limitTable, badOption)
   }
@@ -170,9 +172,12 @@ export class ResourceManager implements BranchPort {
     return { ...request, applicationData: addLocation(request.applicationData, { formerIds }) }
   }
 
-  async registerBranch(registration: BranchRegistration): Promise<Long> {
+  registerBranch(registration: BranchRegistration): Promise<Long> {
     if (registration.xid === lockOnlyXid) return this.#awaitLockable(registration)
-    checkOutsideCallersTry(registration)
+    return this.writes.register(registration, this.#registerOrRepeat)
+  }
+
+  readonly #registerOrRepeat = async (registration: BranchRegistration): Promise<Long> => {
     if (registration.branchType === BranchType.AT) this.#lastAtXid = registration.xid
     const { clock } = this.#link
     const deadlineMs = clock.monotonic() + Math.min(registration.lockWaitMs, remainingMs(clock))
@@ -258,6 +263,7 @@ export class ResourceManager implements BranchPort {
         findRefusal: (response) => this.#findRefusal(response, { xid, resourceId }),
       },
     )
+    this.writes.noteReport(xid, branch)
   }
 
   /** See `InternalResourceHost`. */
@@ -435,29 +441,6 @@ export class ResourceManager implements BranchPort {
   }
 }
 
-/** @param lockWaitMs what is left of the registration's wait for locks. */
-export function encodeApplicationData(
-  registration: InternalRegistration,
-  lockWaitMs: number,
-): string {
-  return JSON.stringify({
-    // It must be the first field; see `readRequiredRight`.
-    requiredRight: registration.requiredRight,
-    orderKey: registration.orderKey,
-    lane: registration.lane,
-    autoCommit: !registration.holdsRowLocks,
-    skipCheckLock: false,
-    lockWaitMs,
-    statement: registration.statement,
-    actionContext: registration.actionContext,
-    trace: traceForPhaseTwo(),
-    reportsPhaseOne: registration.reportsPhaseOne,
-    hasCancel: registration.hasCancel,
-    stamp: registration.stamp,
-    isExtended: registration.isExtended,
-  })
-}
-
 type ResourceKey = Pick<Resource, 'resourceId' | 'branchType'>
 
 /** A pool also ends the branches that an earlier release has registered under its former id. */
@@ -472,15 +455,6 @@ function listGroupKeys(resource: DatabaseResource): readonly ResourceKey[] {
  */
 function keyOf({ resourceId, branchType }: ResourceKey): string {
   return branchType === BranchType.XA ? `XA,${resourceId}` : resourceId
-}
-
-/**
- * Formats the current span for applicationData, which the coordinator passes on to the process that
- * runs phase two.
- */
-function traceForPhaseTwo(): string | undefined {
-  const { span } = currentContext()
-  return span === undefined ? undefined : formatSpan(span)
 }
 
 /** The time left until the current request's deadline, in ms. */

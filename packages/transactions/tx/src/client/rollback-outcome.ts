@@ -37,8 +37,19 @@ export function rollbackOf(error: unknown): RollbackOutcome | undefined {
   return undefined
 }
 
-export function noteRollback(error: unknown, outcome: RollbackOutcome): void {
+/** Makes the outcome known to `rollbackOf` and to the option `onRollback`. */
+export function reportRollback(
+  error: unknown,
+  outcome: RollbackOutcome,
+  onRollback: ((outcome: RollbackOutcome) => void) | undefined,
+  onWarning: (error: unknown) => void,
+): void {
   if (Object(error) === error) outcomes.set(error as object, outcome)
+  try {
+    onRollback?.(outcome)
+  } catch (failure) {
+    onWarning(failure)
+  }
 }
 
 /**

@@ -7,10 +7,13 @@ export const interceptTransaction: unique symbol = Symbol.for('settee.transactio
 /** Called after the work has succeeded. If it rejects, the transaction is rolled back. */
 export type BeforeCommit = (xid: string, result: unknown) => Promise<void>
 
-/** Wraps every `tx.run` that begins a transaction, and need not call `run`. */
+/**
+ * Wraps every `tx.run` that begins a transaction, and need not call `run`. `beforeRepeat` is called
+ * when the transaction has been rolled back after a conflict, and is about to run again.
+ */
 export type TransactionInterceptor = (
   options: { readonly name: string; readonly key?: unknown; readonly isOrderFixed?: unknown },
-  run: (beforeCommit?: BeforeCommit) => Promise<unknown>,
+  run: (beforeCommit?: BeforeCommit, beforeRepeat?: () => void) => Promise<unknown>,
 ) => Promise<unknown>
 
 export interface OpenClient {

@@ -7,17 +7,23 @@ import {
   type RequestContext,
   type SetteeError,
   type Span,
+  type TransactionScope,
 } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
 import { reservationOffer, withdrawalOffer } from '../protocol/offers.ts'
 import { joinName } from '../protocol/transaction-name.ts'
+import type { AfterCommit } from './after-commit.ts'
 import { commitOrExplain } from './by-xid.ts'
 import { CommitHolds } from './commit-holds.ts'
 import { rollbackStatusOf } from './global-outcome.ts'
 import { HeldBranches, type HeldBranchesPorts } from './held-branches.ts'
 import type { ReservedXids } from './reserved-xids.ts'
-import { noteRollback, rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
+import {
+  reportRollback,
+  rollbackOutcomeFromError,
+  type RollbackOutcome,
+} from './rollback-outcome.ts'
 import { describeRollbackReason } from './rollback-reason.ts'
 import type { BeforeCommit } from './step-hook.ts'
 import type { Begun } from './xid-supply.ts'
@@ -27,10 +33,12 @@ export interface NewTransaction {
   readonly timeoutMs: number
   readonly onRollback: ((outcome: RollbackOutcome) => void) | undefined
   readonly beforeCommit: BeforeCommit | undefined
+  readonly onBegin?: (scope: TransactionScope) => void
 }
 
 export interface RunnerPorts extends HeldBranchesPorts {
   readonly xids: ReservedXids
+  readonly afterCommit: AfterCommit
   readonly onWarning: (error: unknown) => void
 }
 
@@ -43,6 +51,9 @@ export interface RunningTransaction {
   /** Set if it was rolled back while its function still runs. */
   earlyRollback: Promise<RollbackOutcome> | undefined
 }
+
+/** The errors of a commit that has become a rollback. */
+const rollbackCodes = ['SETTEE_TX_ROLLED_BACK', 'SETTEE_TX_LOCK_CONFLICT']
 
 export class TransactionRunner {
   /** The transactions whose commit has not been requested, by xid. */
@@ -67,6 +78,9 @@ export class TransactionRunner {
     const deadlineMs = Math.min(outerContext.deadlineMs ?? Infinity, timesOutAtMs)
     const context = { ...outerContext, xid, deadlineMs }
     const pendingWork = new PendingWork(context)
+    const scope = pendingWork.scope!
+    scope.owner = options
+    options.onBegin?.(scope)
     let result: Result
     try {
       result = await runWithContext(context, work)
@@ -80,6 +94,8 @@ export class TransactionRunner {
       if (transaction.earlyRollback !== undefined) throw displacedError(xid)
     } catch (error) {
       held?.close()
+      void pendingWork.abandon(error)
+      this.#ports.afterCommit.settle(scope, 'rolledBack')
       const rollback = transaction.earlyRollback ?? this.#rollBack(xid, error, span)
       this.#reportRollback(error, await rollback, onRollback)
       this.#ports.xids.forget(xid)
@@ -90,13 +106,16 @@ export class TransactionRunner {
     try {
       await this.#commit(transaction, onRollback)
     } catch (error) {
-      if (isSetteeError(error, 'SETTEE_TX_ROLLED_BACK'))
+      const isRolledBack = rollbackCodes.some((code) => isSetteeError(error, code))
+      this.#ports.afterCommit.settle(scope, isRolledBack ? 'rolledBack' : 'unknown')
+      if (isRolledBack)
         this.#reportRollback(error, rollbackOutcomeFromError(xid, error), onRollback)
       throw error
     } finally {
       this.#ports.xids.forget(xid)
     }
     span?.set('tx.outcome', 'committed')
+    this.#ports.afterCommit.settle(scope, 'committed')
     return result
   }
 
@@ -161,12 +180,7 @@ export class TransactionRunner {
     outcome: RollbackOutcome,
     onRollback: NewTransaction['onRollback'],
   ): void {
-    noteRollback(error, outcome)
-    try {
-      onRollback?.(outcome)
-    } catch (failure) {
-      this.#ports.onWarning(failure)
-    }
+    reportRollback(error, outcome, onRollback, this.#ports.onWarning)
   }
 }
 

@@ -120,9 +120,7 @@ describe('run', () => {
     }
     await assert.rejects(tx.run({ name: 'booking' }, work(late.promise)), {
       code: 'SETTEE_TX_NOT_AWAITED',
-      message:
-        'the global transaction "booking" was rolled back: hotel.Payment.charge had not ended ' +
-        'when the function that began it returned; await it there',
+      message: /"booking" was rolled back: hotel.Payment.charge had not ended .*; await it there/,
     })
     assert.match(coordinator.ofType(GlobalRollback)[0]!.extraData, /hotel.Payment.charge had not/)
     // The promise needs no handler, because the reported error already covers its failure.

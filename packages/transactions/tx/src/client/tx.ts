@@ -8,6 +8,7 @@ import {
   numberOption,
   processLogger,
   runWithContext,
+  scopeCoordinators,
   silentMeter,
   silentTracer,
   systemClock,
@@ -33,19 +34,23 @@ import { asksForOffers } from '../protocol/offers.ts'
 import { encodeProof, proofAudience } from '../protocol/proof.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
 import { parseXid } from '../protocol/xid.ts'
+import { AfterCommit } from './after-commit.ts'
 import { commitByXid, readStatus, rollBackByXid, type TransactionStatus } from './by-xid.ts'
+import { CommitVeto } from './commit-veto.ts'
+import { retryOnConflict } from './conflict-retry.ts'
 import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
 import { currentTurn } from './held-branches.ts'
 import { holdLocks } from './hold-locks.ts'
-import { stepPropagation, type Propagation } from './propagation.ts'
+import { runJoined, stepPropagation, withoutXid } from './propagation.ts'
 import { ReservedXids } from './reserved-xids.ts'
-import type { InternalResourceHost, TransactionHost } from './resource.ts'
+import type { InternalResourceHost } from './resource.ts'
 import { ResourceManager, type ResourceManagerOptions } from './resource-manager.ts'
 import type { RollbackOutcome } from './rollback-outcome.ts'
 import { interceptTransaction, openClients } from './step-hook.ts'
 import type { BeforeCommit, OpenClient, TransactionInterceptor } from './step-hook.ts'
 import { TransactionManager, type TransactionManagerOptions } from './transaction-manager.ts'
-import { TransactionRunner, type NewTransaction } from './transaction-runner.ts'
+import { TransactionRunner, type NewTransaction, type RunnerPorts } from './transaction-runner.ts'
+import type { Tx, TxRunOptions } from './tx-types.ts'
 
 /** The application's name, its connection to the coordinator, and its defaults. */
 export interface TxOptions
@@ -73,82 +78,7 @@ export interface TxOptions
   readonly meter?: Meter
 }
 
-/** The options of one global transaction. */
-export interface TxRunOptions {
-  /** The purpose of the transaction, shown to operators; at most 128 characters. */
-  readonly name: string
-  /** The time after which the coordinator rolls the transaction back, in ms. Default 60,000. */
-  readonly timeoutMs?: number
-  /** Default REQUIRED: joins the surrounding transaction, or begins one. */
-  readonly propagation?: Propagation
-  /**
-   * In a step of a saga or workflow, a transaction commits at most once: a later attempt gets its
-   * result, and `work` does not run. `key` distinguishes the transactions of a step that have the
-   * same name, such as those of a loop. Outside a step it has no effect.
-   */
-  readonly key?: string | number | bigint | undefined
-  /**
-   * States that every attempt of the step runs the transactions of this name for the same items in
-   * the same order, so that they need no `key`. Otherwise a repeated loop waits with an incident.
-   */
-  readonly isOrderFixed?: boolean | undefined
-  /** Called before `run` throws, if the transaction that it began was rolled back. */
-  readonly onRollback?: ((outcome: RollbackOutcome) => void) | undefined
-}
-
-/** Runs global transactions, and connects their branches to the coordinator. */
-export interface Tx extends TransactionHost {
-  /**
-   * Runs `work` in a global transaction. Commits when `work` resolves; rolls back and rethrows when
-   * it throws. `rollbackOf(error)` shows whether the rollback has finished. If the rollback failed
-   * or could not be delivered, the error's property `rollbackFailure` has the reason.
-   *
-   * @throws SETTEE_TX_BEGIN_FAILED; SETTEE_TX_NOT_AWAITED if a call or statement that `work`
-   *   started
-   *   is still running; SETTEE_TX_ROLLED_BACK if the commit became a rollback;
-   *   SETTEE_TX_OUTCOME_UNKNOWN; SETTEE_TX_COMMIT_FAILED; SETTEE_TX_PROPAGATION; SETTEE_TX_CLOSED;
-   *   and the errors of `work`.
-   */
-  run<Result>(options: TxRunOptions, work: () => Result | PromiseLike<Result>): Promise<Result>
-  /**
-   * Begins a transaction that a later request ends, and returns its xid. Do its work with
-   * `runWithXid`. Prefer `run` if one function can do all the work.
-   *
-   * @throws SETTEE_TX_BEGIN_FAILED, SETTEE_TX_CLOSED.
-   */
-  begin(options: Pick<TxRunOptions, 'name' | 'timeoutMs'>): Promise<string>
-  /**
-   * Commits a transaction that any process of this application has begun with `begin`. Idempotent.
-   *
-   * @throws SETTEE_TX_ROLLED_BACK; SETTEE_TX_OUTCOME_UNKNOWN; SETTEE_TX_COMMIT_FAILED;
-   *   SETTEE_TX_PROPAGATION if another application began it, or `run` in this process.
-   */
-  commit(xid: string): Promise<void>
-  /**
-   * Rolls back a transaction of any application. Idempotent.
-   *
-   * @param reason shown to operators.
-   * @throws SETTEE_TX_ROLLBACK_FAILED if it was committed; SETTEE_TX_OUTCOME_UNKNOWN.
-   */
-  rollback(xid: string, reason?: string): Promise<RollbackOutcome>
-  /** Returns the outcome of a transaction. Rejects if the coordinator does not respond. */
-  status(xid: string): Promise<TransactionStatus>
-  /**
-   * Runs `work` outside any global transaction, but respects global locks: its writes, and its
-   * reads with FOR UPDATE, wait until no global transaction holds the rows. Nothing is undone
-   * later. Inside a global transaction it only runs `work`. Based on Seata's @GlobalLock.
-   *
-   * @throws SETTEE_TX_LOCK_CONFLICT when a row is held longer than `lockWaitMs` of its resource;
-   *   SETTEE_TX_CLOSED.
-   */
-  globalLock<Result>(work: () => Result | PromiseLike<Result>): Promise<Result>
-  /** The xid of the transaction that surrounds the caller. */
-  currentXid(): string | undefined
-  /** Returns the status of a transaction; Finished once the coordinator has forgotten it. */
-  getStatus(xid: string): Promise<GlobalStatus>
-  /** Waits for the running transactions, then closes the client. Pools stay open. Idempotent. */
-  close(): Promise<void>
-}
+export type { Tx, TxRunOptions }
 
 /** The option `access` of the client that the modules of an application share. */
 export interface OwnAccess extends Pick<Access, 'proofFor'> {
@@ -180,6 +110,7 @@ const runOptionNames = {
   timeoutMs: true,
   propagation: true,
   onRollback: true,
+  retryOnConflict: true,
 }
 
 const defaultTimeoutMs = 60_000
@@ -225,7 +156,10 @@ export class SeataTx implements Tx {
   readonly #resources: ResourceManager
   readonly resources: InternalResourceHost
   readonly #runningWork = new Set<Promise<unknown>>()
+  readonly #ports: RunnerPorts
   readonly #runner: TransactionRunner
+  readonly #afterCommit: AfterCommit
+  readonly #veto: CommitVeto
   readonly #forSteps: OpenClient = {
     status: (xid) => readStatus(this.#manager, xid, searchArchive),
     rollback: (xid, reason) => this.rollback(xid, reason),
@@ -284,8 +218,12 @@ export class SeataTx implements Tx {
     this.#xids = new ReservedXids(this.#manager, this.#managerLink)
     this.#resources = new ResourceManager(this.#resourceLink, { ...options, onWarning })
     const [manager, resources, link] = [this.#manager, this.#resources, this.#resourceLink]
-    const ports = { manager, resources, link, currentTurn, onWarning }
-    this.#runner = new TransactionRunner({ ...ports, xids: this.#xids })
+    const afterCommit = (this.#afterCommit = new AfterCommit({ manager, link, log }))
+    this.#veto = resources.writes.coordinator = new CommitVeto({ manager, resources, link, log })
+    scopeCoordinators.add(this.#veto)
+    const xids = this.#xids
+    this.#ports = { manager, resources, link, currentTurn, onWarning, afterCommit, xids }
+    this.#runner = new TransactionRunner(this.#ports)
     this.resources = this.#createHost(options.meter ?? silentMeter, log)
     this.#managerLink.register()
     openClients.add(this.#forSteps)
@@ -325,12 +263,16 @@ export class SeataTx implements Tx {
     const context = currentContext()
     switch (stepPropagation(propagation, context.xid, name)) {
       case 'stay':
-        return work()
+        return runJoined(`the transaction "${name}"`, context, work)
       case 'leave':
-        return runWithContext(withoutXid(context), work)
+        return this.outside(work)
       default: {
-        const run = (beforeCommit?: BeforeCommit) =>
-          this.#runTraced({ name, timeoutMs, onRollback, beforeCommit }, currentContext(), work)
+        const runOnce = (one: NewTransaction) => this.#runTraced(one, currentContext(), work)
+        const run = (beforeCommit?: BeforeCommit, beforeRepeat?: () => void) => {
+          const transaction = { name, timeoutMs, onRollback, beforeCommit }
+          if (options.retryOnConflict !== true) return runOnce(transaction)
+          return retryOnConflict({ ...this.#ports, beforeRepeat }, transaction, runOnce)
+        }
         const attempt = context[currentWork] as
           | { [interceptTransaction]?: TransactionInterceptor }
           | undefined
@@ -339,6 +281,16 @@ export class SeataTx implements Tx {
         )
       }
     }
+  }
+
+  async outside<Result>(work: () => Result | PromiseLike<Result>): Promise<Result> {
+    checkWork('tx.outside()', work)
+    return runWithContext(withoutXid(currentContext()), work)
+  }
+
+  afterCommit(work: () => unknown): void {
+    checkWork('tx.afterCommit()', work)
+    this.#afterCommit.add(work)
   }
 
   async begin(options: Pick<TxRunOptions, 'name' | 'timeoutMs'>): Promise<string> {
@@ -408,6 +360,8 @@ export class SeataTx implements Tx {
   async #close(): Promise<void> {
     openClients.delete(this.#forSteps)
     while (this.#runningWork.size > 0) await Promise.allSettled(this.#runningWork)
+    await this.#afterCommit.close()
+    scopeCoordinators.delete(this.#veto)
     this.#stopFollowingToken?.()
     this.#managerLink.close()
     await this.#resources.finishCleanUp()
@@ -462,8 +416,9 @@ export class SeataTx implements Tx {
   }
 }
 
-function withoutXid({ xid: _xid, ...context }: RequestContext): RequestContext {
-  return context
+function checkWork(call: string, work: unknown): void {
+  if (typeof work === 'function') return
+  throw badOption(`${call} takes a function, such as () => send(mail), and not its result`)
 }
 
 /** Returns the timeout in ms. */

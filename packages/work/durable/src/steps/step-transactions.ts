@@ -44,6 +44,9 @@ interface Position {
 const enclosingId: unique symbol = Symbol('enclosing transaction')
 type ScopedContext = RequestContext & { readonly [enclosingId]?: string }
 
+/** The errors of a commit that has become a rollback. */
+const rollbackCodes = ['SETTEE_TX_ROLLED_BACK', 'SETTEE_TX_LOCK_CONFLICT']
+
 export class StepTransactions {
   readonly #attempt: StepAttempt
   readonly #isUndo: boolean
@@ -212,14 +215,20 @@ export class StepTransactions {
       await this.#store(note)
       isRequested = true
     }
+    const beforeRepeat = (): void => {
+      if (note !== undefined) this.#addOutcome(note.xid, 'rolledBack')
+      note = undefined
+      isRequested = false
+      this.#checkNotFailed(name)
+    }
     try {
       const context: ScopedContext = { ...currentContext(), [enclosingId]: id }
-      const result = await runWithContext(context, () => run(beforeCommit))
+      const result = await runWithContext(context, () => run(beforeCommit, beforeRepeat))
       if (note !== undefined) this.#addOutcome(note.xid, 'committed')
       return result
     } catch (error) {
       if (note === undefined) throw error
-      if (!isRequested || isSetteeError(error, 'SETTEE_TX_ROLLED_BACK'))
+      if (!isRequested || rollbackCodes.some((code) => isSetteeError(error, code)))
         this.#addOutcome(note.xid, 'rolledBack')
       else this.#unsettled.add(note)
       throw error

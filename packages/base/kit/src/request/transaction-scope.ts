@@ -1,0 +1,239 @@
+/**
+ * What the code of one process has done in a global transaction, so that half of a failed function
+ * never commits. A scope is the function of `tx.run`, a served call or route, or `runWithXid`. A part
+ * is a function within a scope that can fail by itself, such as a `tx.run` that has joined.
+ *
+ *     open ─► closing: the function has returned, and its statements end ─► returned
+ *       └────────┴─► failed
+ */
+import { errorsWithin, isSetteeError, messageOf, type SetteeError } from '../errors.ts'
+import { branchError } from './branch-errors.ts'
+import { currentContext, scopePart, type RequestContext } from './context.ts'
+import { tolerateRefusal } from './tolerated-refusals.ts'
+
+export type ScopedContext = RequestContext & { [scopePart]?: ScopePart }
+
+/** Runs when the work of a scope has ended. If it rejects, the transaction cannot commit. */
+export interface ScopeCheck {
+  run(): Promise<void>
+}
+
+/** The connection of a process to the coordinator. */
+export interface ScopeCoordinator {
+  /** Keeps a transaction that another process has begun from committing. Never rejects. */
+  veto(xid: string, reason: string): Promise<boolean>
+}
+
+/** What a called service tells its caller, as words that are separated by commas. @format */
+export const callReport = {
+  /** The call has left nothing in the transaction. */
+  clean: 'clean',
+  /** The call has met a global lock, so the transaction may succeed if it runs again. */
+  conflict: 'conflict',
+} as const
+
+const coordinatorsKey: unique symbol = Symbol.for('settee.scopeCoordinators')
+type SharedState = { [coordinatorsKey]?: Set<ScopeCoordinator> }
+
+/** The open connections of this process, whichever copy of this package has created them. */
+export const scopeCoordinators: Set<ScopeCoordinator> = ((globalThis as SharedState)[
+  coordinatorsKey
+] ??= new Set())
+
+/** The innermost part of the scope of the context's transaction. */
+export function currentPart(context: ScopedContext = currentContext()): ScopePart | undefined {
+  const part = context[scopePart]
+  return part !== undefined && part.scope.xid === context.xid ? part : undefined
+}
+
+/** Whether a lock conflict has caused `error`, however it was wrapped. */
+export function isConflict(error: unknown): boolean {
+  return errorsWithin(error)
+    .keys()
+    .some((one) => isSetteeError(one, 'SETTEE_TX_LOCK_CONFLICT'))
+}
+
+export class ScopePart {
+  readonly scope: TransactionScope
+  readonly #parent: ScopePart | undefined
+  /** The branches, and the calls that may have registered some. */
+  #writeCount = 0
+  #hasCalled = false
+  #failure: { readonly name: string; readonly error: unknown } | undefined
+
+  constructor(scope: TransactionScope, parent: ScopePart | undefined) {
+    this.scope = scope
+    this.#parent = parent
+  }
+
+  /** Whether it has left a branch, a message or a job in the transaction, or a call may have. */
+  get hasWritten(): boolean {
+    return this.#writeCount > 0
+  }
+
+  /** Whether it has written, or has made any call that carries the xid. */
+  get hasEffects(): boolean {
+    return this.#hasCalled || this.hasWritten
+  }
+
+  /** Whether this part or one around it has failed. */
+  get hasFailed(): boolean {
+    return this.#failure !== undefined || this.#parent?.hasFailed === true
+  }
+
+  /** Returns a new part within this one, and the context in which its function must run. */
+  openPart(context: RequestContext): { part: ScopePart; context: RequestContext } {
+    const part = new ScopePart(this.scope, this)
+    return { part, context: { ...context, [scopePart]: part } as ScopedContext }
+  }
+
+  /**
+   * Call it before a branch is registered or held.
+   *
+   * @param name such as `a write to "orders"`.
+   * @throws SETTEE_TX_NOT_AWAITED if the function of the scope has ended.
+   */
+  beginWrite(name: string): void {
+    this.scope.checkOpen(name)
+    this.#count(1)
+  }
+
+  /** The write or call has certainly left nothing. */
+  cancelWrite(): void {
+    this.#count(-1)
+  }
+
+  /**
+   * Call it before a call is sent with the xid. Afterwards, call `endCall` if it was answered,
+   * `cancelWrite` if it was certainly not executed, and `loseCall` otherwise.
+   */
+  beginCall(): void {
+    this.#count(1, true)
+  }
+
+  /**
+   * @param report see {@link callReport}. Java services and earlier releases send none.
+   * @param error undefined if the call has succeeded.
+   */
+  endCall(name: string, report: string | undefined, error?: unknown): void {
+    if (error !== undefined && report?.includes(callReport.conflict)) this.scope.hasConflict = true
+    if (report?.includes(callReport.clean)) return this.cancelWrite()
+    if (error === undefined) return
+    const when = report === undefined ? 'and did not report whether it' : 'after it'
+    this.scope.doom(`${name} failed ${when} had written`, error)
+  }
+
+  /** The outcome of a call is unknown, and the call may still be running. */
+  loseCall(name: string, error: unknown): void {
+    this.scope.doom(`the outcome of ${name} is unknown`, error)
+  }
+
+  /** The function of this part has thrown. If it has written, the transaction cannot commit. */
+  fail(name: string, error: unknown): void {
+    this.#failure ??= { name, error }
+    if (this.hasWritten) this.scope.doom(`${name} failed after it had written`, error)
+  }
+
+  #count(change: number, isCall = false): void {
+    this.#writeCount += change
+    this.#hasCalled ||= isCall
+    // Work that the failed function has left running goes on to write.
+    if (change > 0 && this.#failure !== undefined)
+      this.fail(this.#failure.name, this.#failure.error)
+    if (this.#parent !== undefined) this.#parent.#count(change, isCall)
+  }
+}
+
+export class TransactionScope {
+  readonly xid: string
+  /** The part that contains all others. */
+  readonly whole: ScopePart
+  /** Work that outlasts the scope does not inherit this deadline. */
+  readonly deadlineMs: number | undefined
+  /** The scope of the same transaction in which this one runs, as with `runWithXid`. */
+  readonly outer: TransactionScope | undefined
+  state: 'open' | 'closing' | 'returned' | 'failed' = 'open'
+  hasEnded = false
+  /** Set by the `tx.run` that has begun the transaction. Other scopes have only joined it. */
+  owner: { readonly name: string; readonly timeoutMs: number } | undefined
+  /** The connection through which the scope has written. */
+  coordinator: ScopeCoordinator | undefined
+  /** Why the transaction must not commit. */
+  doomedBy: SetteeError | undefined
+  /** Names the first write that the function of the scope has not awaited. */
+  missingAwait: string | undefined
+  /** Whether a statement or call has failed with a lock conflict. */
+  hasConflict = false
+  /** Whether the latest registration was refused for a lock. Its statement may still try again. */
+  isLockRefused = false
+  checks: Map<unknown, ScopeCheck> | undefined
+
+  /** @param context the context in which the function will run. It must not be shared yet. */
+  constructor(xid: string, context: ScopedContext) {
+    const parent = currentPart(context)
+    this.xid = xid
+    this.outer = parent?.scope
+    this.deadlineMs = context.deadlineMs
+    this.whole = context[scopePart] = new ScopePart(this, parent)
+  }
+
+  /** Whether a lock conflict may be why the scope has failed with `error`, which may hide it. */
+  hasMetConflict(error: unknown): boolean {
+    return this.hasConflict || this.isLockRefused || isConflict(error)
+  }
+
+  /** Returns the check of `key`. `create` attaches one if there is none yet. */
+  checkOf<Check extends ScopeCheck>(key: unknown, create: () => Check): Check
+  checkOf<Check extends ScopeCheck>(key: unknown): Check | undefined
+  checkOf(key: unknown, create?: () => ScopeCheck): ScopeCheck | undefined {
+    if (create !== undefined && this.checks?.has(key) !== true)
+      (this.checks ??= new Map()).set(key, create())
+    return this.checks?.get(key)
+  }
+
+  /** Keeps the transaction from committing, even if the application catches `cause`. */
+  doom(reason: string, cause: unknown): void {
+    const { xid } = this
+    this.doomedBy ??= branchError(
+      'SETTEE_TX_ROLLED_BACK',
+      `${xid} cannot commit, although the error was caught, because ${reason}: ${messageOf(cause)}; ` +
+        "let the error end the transaction, or give that work its own with propagation: 'REQUIRES_NEW'",
+      { cause, details: { xid } },
+    )
+    this.outer?.doom(reason, cause)
+  }
+
+  /**
+   * After a scope that has only joined has returned, the coordinator decides about a write.
+   *
+   * @throws SETTEE_TX_NOT_AWAITED if the write comes too late.
+   */
+  checkOpen(name: string): void {
+    const { state, xid } = this
+    if (state === 'open' || (state === 'returned' && this.owner === undefined))
+      return this.outer?.checkOpen(name)
+    if (state === 'closing') this.noteMissingAwait(name)
+    const message = `${name} was refused, because it came after its function in the global transaction ${xid} had ended; ${missingAwaitAdvice}`
+    throw tolerateRefusal(branchError('SETTEE_TX_NOT_AWAITED', message, { details: { xid } }))
+  }
+
+  noteMissingAwait(name: string): void {
+    this.missingAwait ??= name
+  }
+
+  end(state: 'returned' | 'failed'): void {
+    this.state = state
+    this.hasEnded = true
+  }
+
+  /** What to tell the caller when the scope has ended; see {@link callReport}. */
+  reportOf(error?: unknown): string {
+    const words: string[] = this.whole.hasWritten || this.doomedBy ? [] : [callReport.clean]
+    if (error !== undefined && this.hasMetConflict(error)) words.push(callReport.conflict)
+    return words.join(',')
+  }
+}
+
+export const missingAwaitAdvice: string =
+  'await it there. If it is not part of the transaction, as with the background work of a ' +
+  'framework, list its table in outsideTables, or start it with tx.afterCommit() or tx.outside()'

@@ -1,0 +1,69 @@
+/** The option `retryOnConflict` of `tx.run`: runs a whole transaction again after a lock conflict. */
+import { backoffMs, currentContext, sleep, type TransactionScope } from '@settee/kit/internal'
+import { readStatus } from './by-xid.ts'
+import type { CoordinatorLink } from './coordinator-link.ts'
+import { reportRollback, type RollbackOutcome } from './rollback-outcome.ts'
+import type { TransactionManager } from './transaction-manager.ts'
+import type { NewTransaction } from './transaction-runner.ts'
+
+interface RetryPorts {
+  readonly manager: TransactionManager
+  readonly link: Pick<CoordinatorLink, 'clock' | 'random'>
+  readonly beforeRepeat: (() => void) | undefined
+  readonly onWarning: (error: unknown) => void
+}
+
+const backoff = { minMs: 20, maxMs: 1000, jitter: 0.8 }
+
+export async function retryOnConflict<Result>(
+  ports: RetryPorts,
+  transaction: NewTransaction,
+  runOnce: (transaction: NewTransaction) => Promise<Result>,
+): Promise<Result> {
+  const { clock, random } = ports.link
+  const { deadlineMs = Infinity } = currentContext()
+  const untilMs = Math.min(deadlineMs, clock.monotonic() + transaction.timeoutMs)
+  for (let failures = 1; ; failures++) {
+    const attempt: { scope?: TransactionScope; rollback?: RollbackOutcome } = {}
+    try {
+      return await runOnce({
+        ...transaction,
+        onBegin: (scope) => (attempt.scope = scope),
+        onRollback: (outcome) => (attempt.rollback = outcome),
+      })
+    } catch (error) {
+      // Without a rollback, the transaction may have committed.
+      if (attempt.rollback === undefined) throw error
+      const isConflict = attempt.scope!.hasMetConflict(error)
+      const rollback = isConflict
+        ? await awaitRollback(ports, attempt.rollback, untilMs)
+        : attempt.rollback
+      const pauseMs = backoffMs(failures, backoff, random)
+      if (!isConflict || rollback.status !== 'finished' || clock.monotonic() + pauseMs >= untilMs) {
+        reportRollback(error, rollback, transaction.onRollback, ports.onWarning)
+        throw error
+      }
+      await sleep(pauseMs, clock)
+      ports.beforeRepeat?.()
+    }
+  }
+}
+
+/** An attempt that began earlier would read the changes that are still being undone. */
+async function awaitRollback(
+  { manager, link: { clock, random } }: RetryPorts,
+  rollback: RollbackOutcome,
+  untilMs: number,
+): Promise<RollbackOutcome> {
+  if (rollback.status !== 'unfinished') return rollback
+  const { xid } = rollback
+  for (let polls = 1; clock.monotonic() < untilMs; polls++) {
+    const answer = await readStatus(manager, xid).catch(() => undefined)
+    // Seata's coordinator forgets a transaction as soon as its rollback has finished.
+    if (answer?.status === 'unknown' || (answer?.status === 'rolledBack' && answer.isFinished))
+      return { xid, status: 'finished' }
+    if (answer?.status === 'committed') break
+    await sleep(backoffMs(polls, backoff, random), clock)
+  }
+  return rollback
+}
