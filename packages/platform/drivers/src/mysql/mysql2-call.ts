@@ -8,6 +8,7 @@
  * report of a statement's success is held until AT mode has finished, or until the rows of a later
  * statement arrive. The delivery of buffered rows respects `pause()`.
  */
+import { outsideXid } from '../outside-writes.ts'
 import { ResponseReader } from './mysql2-answer.ts'
 import {
   isExecute,
@@ -88,7 +89,7 @@ export class Mysql2Call implements StatementCall {
     if (command.onResult !== undefined) command.onResult = this.#captureResult.bind(this)
     command.emit = this.#captureEvent.bind(this)
     // Makes the driver refuse LOAD DATA LOCAL INFILE, which would write rows without an image.
-    command._streamFactory = undefined
+    if (xid !== outsideXid) command._streamFactory = undefined
   }
 
   buffer(): void {
@@ -266,7 +267,9 @@ export class Mysql2Call implements StatementCall {
     const command = this.#command as unknown as Record<string, unknown>
     const { _rows: rows, _fields: fields } = command
     for (const [key, value] of Object.entries(this.#initialProperties)) {
-      if (!keptProperties.has(key)) command[key] = Array.isArray(value) ? [] : value
+      // The driver fills all arrays of a command with results, except its parameters.
+      const isResult = Array.isArray(value) && key !== 'parameters'
+      if (!keptProperties.has(key)) command[key] = isResult ? [] : value
     }
     if (!isAppended) return
     const results = rows as (unknown[] | { serverStatus: number })[]
