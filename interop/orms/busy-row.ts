@@ -13,7 +13,7 @@ export interface BusyOrm<Local = unknown> extends BarrierDatabase<Local> {
 
 const outside = AsyncLocalStorage.snapshot() as <Result>(work: () => Result) => Result
 
-/** @param orm on a pool with `respectGlobalLocks`, on which Ann has 101.05. */
+/** @param orm on a wrapped pool, on which Ann has 101.05. */
 export async function checkBusyRow(tx: Tx, orm: BusyOrm, database: TestDatabase): Promise<void> {
   const moneyOfAnn = async (): Promise<unknown> =>
     (await database.query("SELECT money FROM account WHERE owner = 'Ann'"))[0]!['money']

@@ -107,7 +107,7 @@ export function testOrm(name: string, openers: Openers): void {
         if (orm.local === undefined) return
         await database.query(kind === 'postgres' ? postgresBarrierDdl() : mysqlBarrierDdl())
         const other = connect(coordinator, stack)
-        const options = { respectGlobalLocks: true, lockWaitMs: 60_000 }
+        const options = { lockWaitMs: 60_000 }
         const busy = await open(accessOne(other, database, options)[kind], database)
         stack.defer(() => busy.close())
         await t.test('a busy row', () => checkBusyRow(other, busy.local!, database))

@@ -41,7 +41,7 @@ async function openMembers(kind: TestDatabase['kind'], mode: Mode, options: Opti
   const tx = createTx({ applicationId: 'orm', address })
   const { host, port, user, password, name } = database
   const login = { host, port, user, password, database: name }
-  const access = accessOne(tx, database, { respectGlobalLocks: true, lockWaitMs: 300 })[kind]
+  const access = accessOne(tx, database, { lockWaitMs: 300 })[kind]
   const plainDriver = kind === 'postgres' ? pg : mysql
   const sequelize = new Sequelize({
     ...login,

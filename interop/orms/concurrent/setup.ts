@@ -16,7 +16,7 @@ import { xa as xaPostgres } from '@settee/xa/postgres'
 import { createDatabase, type TestDatabase } from '../../src/harness-databases.ts'
 
 export const poolSize = 8
-export const atOptions = { respectGlobalLocks: true, lockWaitMs: 60_000 } as const
+export const atOptions = { lockWaitMs: 60_000 } as const
 export const entryDdl = `CREATE TABLE entry (
   id int PRIMARY KEY, parent_id int, FOREIGN KEY (parent_id) REFERENCES entry (id))`
 

@@ -32,7 +32,7 @@ export function createStockService(
     create(ctx) {
       const pool = new pg.Pool({ host, port, user, password, database: name })
       pool.on('error', (error) => ctx.log.warn(error))
-      return at(transactions(ctx), pool, { respectGlobalLocks: true })
+      return at(transactions(ctx), pool)
     },
     stop: (pool) => pool.end(),
   })

@@ -32,7 +32,7 @@ export const account = createApp({ name: 'account' }).use(
   serve(
     accountContract,
     fromContext((ctx) => {
-      const database = openDatabase(ctx, { respectGlobalLocks: true })
+      const database = openDatabase(ctx)
       const pay = createPayment(ctx)
       return {
         debit: async ({ orderId, userId, amount, delayMs }, { signal }) => {

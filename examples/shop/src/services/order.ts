@@ -48,7 +48,7 @@ export const order = createApp({ name: 'order' }).use(
     orderContract,
     fromContext((ctx) => {
       const tx = transactions(ctx)
-      const database = openDatabase(ctx, { respectGlobalLocks: true })
+      const database = openDatabase(ctx)
       const stock = client(ctx, stockContract)
       const account = client(ctx, accountContract)
       const points = awardsPoints ? applicationClient(ctx, 'points') : undefined

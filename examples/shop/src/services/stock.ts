@@ -64,7 +64,7 @@ export const stock = createApp({ name: 'stock' })
     serve(
       stockContract,
       fromContext((ctx) => {
-        const database = openDatabase(ctx, { respectGlobalLocks: true })
+        const database = openDatabase(ctx)
         const settings = settingsOf(ctx, shop)
 
         async function quote(from: Queries, productId: string) {

@@ -74,7 +74,7 @@ async function addAtMode<Options extends TypeOrmOptions>(
     : import('@settee/at/mysql'))
   const plainDriver = options.driver ?? (await importPeer(isPostgres ? 'pg' : 'mysql2')).default
   const wrap = atDriver as (tx: Tx, driver: unknown, options: object) => unknown
-  const driver = wrap(tx, plainDriver, { respectGlobalLocks: true, ...atOptions })
+  const driver = wrap(tx, plainDriver, atOptions)
   const { EntitySchema } = await importPeer('typeorm')
   const ownEntities = Object.values(entities) as { readonly options?: { tableName?: string } }[]
   const tables = typeormTables(isPostgres ? 'postgres' : 'mysql')

@@ -110,7 +110,6 @@ export async function commitBranch<Result>(
   }
   noteCommit()
   if (xid === lockOnlyXid) return { result: await completion.commit() }
-  for (const { tableName } of statements) environment.outsideWrites.noteWrite(tableName, 'inside')
   try {
     const log = encodeWithinLimit(environment, { xid, branchId, statements })
     const write = (): Promise<Result> => completion.commitWithLog({ xid, branchId }, log)

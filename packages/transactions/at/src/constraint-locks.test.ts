@@ -5,8 +5,10 @@ import { MemoryCoordinator } from '../test/support/coordinator.ts'
 import { ConstraintLocks } from './constraint-locks.ts'
 import { retryOnConflict } from './global-lock.ts'
 import { lockKeysOf, type LockableRecords } from './lock-keys.ts'
-import { CheckedRows, findHeldRows } from './outside-writes.ts'
+import { OutsideLocks } from './outside-locks.ts'
+import { CheckedRows } from './outside-writes.ts'
 import { branchEnvironmentOf } from './resource.ts'
+import { createUndoSource } from './sqlite/undo-source.ts'
 
 function rowsOf(tableName: string, length = 1): LockableRecords {
   return {
@@ -48,9 +50,10 @@ test('a write outside asks for rows and awaited values together, and remembers o
   const queries: string[] = []
   port.isLockable = async (_xid, _resourceId, lockKeys) => queries.push(lockKeys) > 0
   const environment = branchEnvironmentOf({ port }, 'db', 'sqlite')
+  const locks = new OutsideLocks(environment, createUndoSource(0))
   const checkedRows = new CheckedRows()
   for (const tables of [change('', ''), change('', ''), [rowsOf('a', 5001), ...change('a', 'b')]]) {
-    await findHeldRows(environment, checkedRows.without(tables))
+    await locks.findHeld(undefined, checkedRows.without(tables))
     checkedRows.add(tables)
   }
   assert.deepEqual(queries.map(usesOf), ['row,await', 'await', 'row', 'row,await'])

@@ -76,3 +76,11 @@ export class ConstraintLocks {
 function digestOf(value: KeyValue): string | undefined {
   return value && hash('sha256', JSON.stringify(value), 'base64url').slice(0, 12)
 }
+
+const unknownValue = ['\0any']
+
+/** Stands for all values of a key, where an undo log does not tell which one is locked. */
+export const anyValue: { readonly value: KeyValue; readonly row: LockableRow } = {
+  value: unknownValue,
+  row: { fields: [], lockTexts: [[digestOf(unknownValue)!]] },
+}

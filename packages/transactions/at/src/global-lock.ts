@@ -40,6 +40,11 @@ export interface LockEnvironment extends Watched {
   readonly limits: { readonly lockWaitMs: number }
 }
 
+/** A conflict for which the coordinator's queue cannot be used, for example because it is away. */
+export interface PolledConflict extends Conflict {
+  readonly isFree: () => Promise<boolean>
+}
+
 /**
  * Runs `attempt` until it meets no conflict or the wait has lasted `lockWaitMs`.
  * @param waiterXid the xid of the caller, if it has one.
@@ -97,6 +102,13 @@ async function retryOutside<Result>(
     const { conflict } = outcome
     const lockWaitMs = Math.ceil(deadlineMs - clock.monotonic())
     if (lockWaitMs <= 0) throw conflict.error
+    if ('isFree' in conflict) {
+      await watchLockWait(environment, conflict, () =>
+        waitForLock(environment, lockOnlyXid, conflict as PolledConflict, deadlineMs),
+      )
+      outcome = await attempt()
+      continue
+    }
     const lockKeys = removeConstraintLocks(conflict.lockKeys, 'hold')
     const heldLocks = await watchLockWait(environment, conflict, () =>
       holdLocks!({ resourceId, lockKeys, lockWaitMs }),
@@ -115,7 +127,7 @@ async function retryOutside<Result>(
 async function waitForLock(
   environment: LockEnvironment,
   xid: string,
-  { error, lockKeys, isRead }: Conflict,
+  { error, lockKeys, isRead, isFree }: Conflict & Partial<PolledConflict>,
   deadlineMs: number,
 ): Promise<Long | undefined> {
   const { port, resourceId, clock, random } = environment
@@ -134,7 +146,7 @@ async function waitForLock(
   }
   for (let failures = 1; ; failures++) {
     await sleep(Math.min(backoffMs(failures, readBackoff, random), remainingMs()))
-    if (await port.isLockable(xid, resourceId, lockKeys)) return undefined
+    if (await (isFree?.() ?? port.isLockable(xid, resourceId, lockKeys))) return undefined
     if (remainingMs() <= 0) throw error
   }
 }

@@ -16,13 +16,11 @@ import { isSetteeError, type Clock } from '@settee/kit/internal'
 import { BranchType, type InternalResourceHost } from '@settee/tx/internal/resource'
 import type { Long } from '@settee/wire/internal'
 import type { LockEnvironment } from './global-lock.ts'
-import type { OutsideWriteMonitor } from './outside-writes.ts'
 import { noteCommit } from './retry-on-lock-conflict.ts'
 import type { BranchKey } from './undo/undo-log.ts'
 import { watchLockFirst, watchUndoLog } from './watch.ts'
 
 interface WriteEnvironment extends LockEnvironment {
-  readonly outsideWrites: OutsideWriteMonitor
   readonly readStamp?: (() => string | Promise<string>) | undefined
 }
 
@@ -31,8 +29,6 @@ export interface KeyedWrite<Result> {
   readonly xid: string
   /** An object that all executions of the statement share, such as its plan. */
   readonly plan: object
-  /** The table's name in the undo log. */
-  readonly tableName: string
   readonly lockKeys: string
   /** What `describeStatements` returns for the change. */
   readonly statement: string
@@ -170,10 +166,7 @@ export class LockFirst {
       throw error
     }
     release()
-    if (result !== undefined) {
-      noteCommit()
-      environment.outsideWrites.noteWrite(write.tableName, 'inside')
-    }
+    if (result !== undefined) noteCommit()
     return result
   }
 

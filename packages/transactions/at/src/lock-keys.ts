@@ -54,6 +54,12 @@ export function lockKeyOf(tableName: string, key: readonly string[]): string {
   return `${escapeTable(tableName)}:${escapeKey(key.join('_'))}`
 }
 
+/** A text for each lock of the rows, which is the same whether the lock is held or awaited. */
+export function lockIdsOf({ tableName, rows }: LockableRecords): readonly string[] {
+  const keys = rows.flatMap((row) => row.lockTexts ?? [keyTexts(row)])
+  return keys.map((key) => `${tableName}\0${key.join('_')}`)
+}
+
 function keyTexts({ fields }: Row): readonly string[] {
   return fields.filter((one) => one.isPrimaryKey).map((one) => one.value?.text ?? '')
 }

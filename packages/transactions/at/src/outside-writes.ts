@@ -1,32 +1,23 @@
 /**
  * Statements outside of global transactions. Such a write may change a row that a global
- * transaction has changed too, which then cannot roll back. With `respectGlobalLocks` the write
- * waits for the row. Without it, Settee logs one warning for each table that is written both inside
- * and outside.
+ * transaction has changed too, which then could not roll back. So the write waits for the row.
  *
  * This file reads only the first words of a statement. Reads and schema changes go straight to the
  * driver, and the dialect analyses the rest (`outside-write.ts` in its folder).
  */
-import { outsideXid, type Conflict, type OutsideWrites } from '@settee/drivers/internal'
-import {
-  currentContext,
-  isSetteeError,
-  messageOf,
-  processLogger,
-  type Logger,
-} from '@settee/kit/internal'
+import { outsideXid, type OutsideWrites } from '@settee/drivers/internal'
+import { currentContext, isSetteeError, type Logger } from '@settee/kit/internal'
 import type { DatabaseSystem } from '@settee/sql/internal/text'
-import { badOption, txError } from '@settee/tx/internal/resource'
-import { outsideHolderXid, type LockEnvironment } from './global-lock.ts'
-import { describeLockKeys, lockKeysOf, type LockableRecords } from './lock-keys.ts'
+import { badOption } from '@settee/tx/internal/resource'
+import { lockKeysOf, type LockableRecords } from './lock-keys.ts'
+import type { Reach } from './open-branches.ts'
 import { noteCommit } from './retry-on-lock-conflict.ts'
 
 export interface OutsideOptions {
   /**
-   * If true, a write or SELECT … FOR UPDATE outside of global transactions waits until no global
-   * transaction holds its rows, and fails while the coordinator is unreachable. By default such a
-   * statement does not wait, and a warning is logged for each table that is written both inside and
-   * outside of global transactions. False turns that warning off.
+   * Whether a write or SELECT … FOR UPDATE outside of global transactions waits until no global
+   * transaction holds its rows. Default true. With false, such a write can make a rollback fail, so
+   * set it only if the two kinds of writes never share a row.
    */
   readonly respectGlobalLocks?: boolean
   readonly log?: Logger
@@ -37,11 +28,12 @@ const firstWord = new RegExp(`${leadingTrivia}([a-z]+)`, 'i')
 const identifier = String.raw`"[^"]+"|\x60[^\x60]+\x60|[\w$\u0080-\uffff]+`
 const writtenTable = new RegExp(
   String.raw`${leadingTrivia}(?:update|insert|delete|replace|merge)\s+` +
-    String.raw`(?:(?:into|from|only|ignore|low_priority|quick)\s+)*(?:(?:${identifier})\.)?(${identifier})`,
+    String.raw`(?:(?:into|from|only|ignore|low_priority|quick)\s+)*((?:(?:${identifier})\.)?(?:${identifier}))`,
   'i',
 )
 /** First words of statements that may contain, or be followed by, a write or a locking read. */
-const mayPrecedeWrite = /^(?:select|with|begin|start|set|savepoint|release|commit|rollback)$/i
+const mayPrecedeWrite =
+  /^(?:select|with|begin|start|set|savepoint|release|commit|rollback|explain)$/i
 /**
  * ROW_COUNT() is included because it would report on an internal statement of the lock check
  * instead of the application's statement.
@@ -60,102 +52,63 @@ const callsFunction = new RegExp(
   String.raw`(?:["\u0080-\uffff]|\b(?!(?:${readWords})\s*\()\w+)\s*\(`,
   'i',
 )
-const laterWrite = /;\s*(?:insert|update|delete|replace|merge)\b/i
-
-/** Maximum number of tables, and of warnings, that are remembered. */
-const maxNames = 10_000
+const laterWrite = /;\s*(?:insert|update|delete|replace|merge|truncate|call)\b/i
 
 export class OutsideWriteMonitor implements OutsideWrites {
   readonly isChecked: boolean
-  readonly #warnsOfTables: boolean
-  /** Whether the dialect may be able to find the rows that routines and COPY write. */
+  /** Whether the dialect may be able to find the rows that functions write. */
   readonly #seesIndirectWrites: boolean
-  readonly #log: Logger
-  /** How each table has been written so far. */
-  readonly #tables = new Map<string, 'inside' | 'outside' | 'both'>()
-  readonly #warnedReasons = new Set<string>()
+  /** Called before a schema change, so that seeds between migrations leave no outdated metadata. */
+  readonly schemaListeners: Set<() => void> = new Set()
 
   /** @throws SETTEE_TX_BAD_OPTION. */
-  constructor(
-    { respectGlobalLocks, log = processLogger.component('tx') }: OutsideOptions,
-    system?: DatabaseSystem,
-  ) {
-    if (respectGlobalLocks !== undefined && typeof respectGlobalLocks !== 'boolean') {
+  constructor({ respectGlobalLocks = true }: OutsideOptions, system?: DatabaseSystem) {
+    if (typeof respectGlobalLocks !== 'boolean') {
       throw badOption(`respectGlobalLocks must be true or false, not ${String(respectGlobalLocks)}`)
     }
-    this.isChecked = respectGlobalLocks === true
-    this.#warnsOfTables = respectGlobalLocks === undefined
+    this.isChecked = respectGlobalLocks
     this.#seesIndirectWrites = system === 'postgresql'
-    this.#log = log
   }
 
   xidOf(text: unknown): string | undefined {
-    if (typeof text !== 'string' || currentContext().checksGlobalLocks === false) return undefined
-    if (!this.isChecked && !this.#warnsOfTables) return undefined
-    const table = writtenTable.exec(text)?.[1]
-    if (!this.isChecked) {
-      if (table !== undefined) this.noteWrite(table, 'outside')
-      return undefined
-    }
-    if (table !== undefined)
-      return isSetteeTable(table) && !text.includes(';') ? undefined : outsideXid
-    return this.#xidByFirstWord(text)
+    if (!this.isChecked || typeof text !== 'string') return undefined
+    return currentContext().checksGlobalLocks !== false && this.#mayWrite(text)
+      ? outsideXid
+      : undefined
   }
 
-  #xidByFirstWord(text: string): string | undefined {
-    const word = firstWord.exec(text)?.[1] ?? ''
+  #mayWrite(text: string): boolean {
+    const table = writtenTableOf(text)
+    if (table !== undefined) return !isSetteeTable(table) || text.includes(';')
+    const word = firstWordOf(text)
     if (/^commit$/i.test(word)) noteCommit()
-    if (/^(?:insert|update|delete|replace|merge)$/i.test(word)) return outsideXid
-    if (mayPrecedeWrite.test(word)) {
-      const mayWrite =
-        writesOrLocks.test(text) || (this.#seesIndirectWrites && callsFunction.test(text))
-      return mayWrite ? outsideXid : undefined
-    }
-    if (opaqueStatement.test(word) || (/^copy$/i.test(word) && copyFrom.test(text))) {
-      if (this.#seesIndirectWrites && /^(?:call|do|copy)$/i.test(word)) return outsideXid
-      this.warnUnchecked(`the rows that ${word.toUpperCase()} changes are not known`)
-    } else if (laterWrite.test(text)) {
-      this.warnUnchecked(`a string that begins with ${word.toUpperCase()} also changes rows`)
-    }
-    return undefined
-  }
-
-  /** @param name the table's name, with or without schema and quotes. */
-  noteWrite(name: string, where: 'inside' | 'outside'): void {
-    if (!this.#warnsOfTables) return
-    const table = bareName(name)
-    const previousUse = this.#tables.get(table)
-    if (previousUse === where || previousUse === 'both') return
-    if (previousUse === undefined) {
-      if (this.#tables.size < maxNames) this.#tables.set(table, where)
-      return
-    }
-    this.#tables.set(table, 'both')
-    if (isSetteeTable(table)) return
-    this.#log.warn(
-      `the table "${table}" is written both inside and outside of global transactions. A write ` +
-        'outside ignores global locks, so it can make a rollback fail. Pass ' +
-        '{ respectGlobalLocks: true } to at() or atDriver(), or false if the writes never share a row',
-    )
-  }
-
-  /** Warns that a statement runs without the check, once for each reason. */
-  warnUnchecked(reason: unknown): void {
-    // Drops the remedy of a refusal, and the parser's excerpt, which may contain values.
-    const key = messageOf(reason)
-      .replace(' was refused inside a global transaction', '')
-      .replace(/(?:;| \().*/s, '')
-    if (this.#warnedReasons.has(key) || this.#warnedReasons.size >= maxNames) return
-    this.#warnedReasons.add(key)
-    this.#log.warn(
-      `a statement outside of global transactions ran without waiting for global locks (${key}). ` +
-        'If it changes a row that a global transaction holds, that transaction cannot roll back',
-    )
+    if (/^(?:create|alter|drop|rename)$/i.test(word)) for (const one of this.schemaListeners) one()
+    if (/^(?:insert|update|delete|replace|merge)$/i.test(word) || laterWrite.test(text)) return true
+    if (mayPrecedeWrite.test(word))
+      return writesOrLocks.test(text) || (this.#seesIndirectWrites && callsFunction.test(text))
+    return opaqueStatement.test(word) || (/^copy$/i.test(word) && copyFrom.test(text))
   }
 }
 
+export function firstWordOf(text: string): string {
+  return firstWord.exec(text)?.[1] ?? ''
+}
+
+/** The table of a text that begins with a change, with its schema and quotes. */
+export function writtenTableOf(text: string): string | undefined {
+  return writtenTable.exec(text)?.[1]
+}
+
+/** The reach of a text that is not analysed: each table whose name occurs in it. */
+export function tablesNamedIn(text: string): Reach {
+  const lowerText = text.toLowerCase()
+  const isNamed = (tableName: string): boolean =>
+    new RegExp(String.raw`(?<![\w$])${RegExp.escape(bareName(tableName))}(?![\w$])`).test(lowerText)
+  return { changes: isNamed, isRelated: isNamed }
+}
+
 /** Turns `"public"."Stock"` into `stock`. */
-function bareName(name: string): string {
+export function bareName(name: string): string {
   return name
     .slice(name.lastIndexOf('.') + 1)
     .replaceAll(/["`]/g, '')
@@ -213,50 +166,4 @@ export class CheckedRows {
   clear(): void {
     this.#keys.clear()
   }
-}
-
-/** Maximum number of rows in one lock query to the coordinator, whose frames have a size limit. */
-const rowsPerLockQuery = 5000
-
-/**
- * Asks the coordinator whether a global transaction holds one of the rows. The result stays valid
- * while the caller holds their row locks, because no branch can change the rows then.
- * @throws SETTEE_TX_COORDINATOR_UNAVAILABLE.
- */
-export async function findHeldRows(
-  { port, resourceId }: LockEnvironment,
-  tables: readonly LockableRecords[],
-): Promise<Conflict | undefined> {
-  // A write outside of global transactions is never undone, so it holds no constraint locks.
-  const checkedTables = tables.filter(({ use }) => use === undefined || use === 'await')
-  for (const batch of splitIntoQueries(checkedTables)) {
-    const lockKeys = lockKeysOf(batch)
-    if (await port.isLockable(outsideHolderXid(), resourceId, lockKeys)) continue
-    const error = txError(
-      'SETTEE_TX_LOCK_CONFLICT',
-      `a global transaction holds a row of ${describeLockKeys(lockKeys)} in ${resourceId}, so the ` +
-        'statement has changed nothing; try again after that transaction has ended',
-      { details: { resourceId } },
-    )
-    return { error, lockKeys, isRead: true }
-  }
-  return undefined
-}
-
-function* splitIntoQueries(tables: readonly LockableRecords[]): Generator<LockableRecords[]> {
-  let batch: LockableRecords[] = []
-  let rowCount = 0
-  for (const table of tables) {
-    for (let from = 0; from < table.rows.length; from += rowsPerLockQuery) {
-      const rows = table.rows.slice(from, from + rowsPerLockQuery)
-      if (rowCount + rows.length > rowsPerLockQuery) {
-        yield batch
-        batch = []
-        rowCount = 0
-      }
-      batch.push({ ...table, rows })
-      rowCount += rows.length
-    }
-  }
-  if (rowCount > 0) yield batch
 }

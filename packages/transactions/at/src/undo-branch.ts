@@ -123,13 +123,20 @@ export async function describeBranch(
   branch: BranchKey,
 ): Promise<ChangedRows> {
   let statements: readonly StatementUndoLog[] = []
-  const options = { maxUndoLength: limits.maxUndoLength, choice: undefined }
   await dialect.inTransaction(async (work) => {
-    const row = await work.select(branch)
-    if (row?.isRollbackMarker === false)
-      statements = (await readRow(row, branch, options)).statements
+    statements = await readRecords(await work.select(branch), branch, limits.maxUndoLength)
   })
   return describeChanges(statements)
+}
+
+/** The records of a branch's row in the undo table; none if it has no log. */
+export async function readRecords(
+  row: UndoRow | undefined,
+  branch: BranchKey,
+  maxUndoLength: number,
+): Promise<readonly StatementUndoLog[]> {
+  if (row?.isRollbackMarker !== false) return []
+  return (await readRow(row, branch, { maxUndoLength, choice: undefined })).statements
 }
 
 function readRow(

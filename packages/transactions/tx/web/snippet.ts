@@ -6,7 +6,7 @@ import { transactions } from '@settee/tx'
 
 serve(orderContract, fromContext((ctx) => {
   const tx = transactions(ctx)
-  const pool = at(tx, new pg.Pool(), { respectGlobalLocks: true })
+  const pool = at(tx, new pg.Pool())
   return {
     place: (order) =>
       tx.run({ name: 'purchase' }, async () => {

@@ -118,20 +118,17 @@ class MysqlAtConnection implements AtConnection {
     else for (const step of steps) await this.#runInTransaction(callContext, step)
   }
 
-  /**
-   * Handles a statement outside of global transactions. If it cannot be analysed, it runs
-   * unchanged.
-   */
   async #handleOutside(call: StatementCall, state: SessionState): Promise<void> {
-    let plans: readonly Plan[] = []
+    const write = new OutsideWrite(this.#environment, this.#session, call)
+    let plans: readonly Plan[]
     try {
       plans = this.#environment.planOf(call.sql, modeOf(state))
     } catch (error) {
       if (!isRefusal(error)) throw error
-      this.#environment.outsideWrites.warnUnchecked(error)
+      return write.runUnplanned(error)
     }
     if (plans.length > 1 && !(await this.#allowsMultiStatements(call))) plans = []
-    await new OutsideWrite(this.#environment, this.#session, call).run(plans)
+    await write.run(plans)
   }
 
   async release(): Promise<void> {

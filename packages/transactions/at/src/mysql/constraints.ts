@@ -86,7 +86,8 @@ export function columnsIn(expression: string, columns: readonly Column[]): Colum
   )
 }
 
-function columnPart({ name, type, collation }: Column, length: number | undefined): KeyPart {
+function columnPart(source: Column, length: number | undefined): KeyPart {
+  const { name, type, collation, isGenerated } = source
   const read = (prefix: string): string => {
     const column = prefix + quoteName(name)
     const sql = length === undefined ? column : `LEFT(${column}, ${length})`
@@ -96,7 +97,9 @@ function columnPart({ name, type, collation }: Column, length: number | undefine
     const keepsSpaces = /_0900_|_nopad_/.test(collation) && !type.typeSql.startsWith('char')
     return keepsSpaces ? `HEX(WEIGHT_STRING(${sql}))` : readTrimmedWeight(sql)
   }
-  return { read, isPadded: type.charset === undefined && type.kind !== 'bytes' }
+  const isPadded = type.charset === undefined && type.kind !== 'bytes'
+  const isInteger = /^(?:small|medium|big)?int\b/.test(type.typeSql) && !isGenerated
+  return { read, isPadded, integerColumn: isInteger ? name : undefined }
 }
 
 /** Also trims characters that have the weight of a space, such as the no-break space. */

@@ -221,10 +221,10 @@ export class DependentRows {
     }
   }
 
-  /** A write outside of global transactions runs nevertheless. */
+  /** A write outside of global transactions runs nevertheless, and is checked by table. */
   #refuse(refusal: Error): void {
     if (!this.#execution.isOutside) throw refusal
-    this.#execution.environment.outsideWrites.warnUnchecked(refusal)
+    this.#execution.onUnknownRows?.(refusal)
   }
 
   #add(table: Table, before: ImageRow): DependentRow {

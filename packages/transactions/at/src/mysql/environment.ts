@@ -1,7 +1,8 @@
 /** The dependencies that all connections of one MySQL resource share. */
-import type { OwnConnections } from '@settee/drivers/internal/mysql'
+import type { MysqlSession, OwnConnections } from '@settee/drivers/internal/mysql'
 import type { MysqlMode } from '@settee/sql/internal/mysql'
 import type { BranchEnvironment } from '../branch.ts'
+import type { OutsideLocks } from '../outside-locks.ts'
 import type { Plan } from './plan.ts'
 import type { RoutineCache } from './routines.ts'
 import type { TableCache } from './table-meta.ts'
@@ -9,6 +10,7 @@ import type { UndoTable } from './undo-table.ts'
 
 export interface AtEnvironment extends BranchEnvironment {
   readonly tables: TableCache
+  readonly outsideLocks: OutsideLocks<MysqlSession>
   readonly routines: RoutineCache
   readonly undoTable: UndoTable
   /**

@@ -31,6 +31,8 @@ export interface Execution {
   readonly noteRolledBack: () => void
   /** True outside of global transactions, where a statement needs its locks but no undo. */
   readonly isOutside: boolean
+  /** Called if such a statement may change rows that cannot be found. */
+  readonly onUnknownRows?: (reason: unknown) => void
   /** Buffers streamed rows from now on, so that the statement can run again. */
   readonly buffer: () => void
   /** The undo records of the local transaction so far. */

@@ -11,7 +11,7 @@ import type { Column, Table } from './table.ts'
 
 export function lockTextsOf(
   { primaryKey }: Pick<Table, 'primaryKey'>,
-  fields: readonly Field[],
+  fields: readonly Pick<Field, 'name' | 'value'>[],
 ): readonly (readonly string[])[] {
   const values = primaryKey.map(({ name }) => fields.find((field) => field.name === name)!.value!)
   const storedTexts = values.map(javaText)

@@ -43,6 +43,7 @@ import {
   type AtOptions,
 } from '../resource.ts'
 import { withIdentity } from '../database-resource.ts'
+import { OutsideLocks } from '../outside-locks.ts'
 import { OutsideWriteMonitor } from '../outside-writes.ts'
 import type { BranchKey } from '../undo/undo-log.ts'
 import { analyzeMysql } from './analyze-sql.ts'
@@ -51,6 +52,7 @@ import type { AtEnvironment } from './environment.ts'
 import { createRoutineCache } from './routines.ts'
 import { createTableCache } from './table-meta.ts'
 import { createUndoDialect } from './undo-dialect.ts'
+import { createUndoSource } from './undo-source.ts'
 import { checkUndoLogTable, createUndoTable } from './undo-table.ts'
 
 export interface MysqlDriverOptions extends MysqlOptions {
@@ -185,13 +187,15 @@ function openResource(
 ): OpenedDatabase {
   const resourceId = resourceIdOf(options, address)
   const refusal = refusalOf(resourceId, source)
+  let openConnections: OwnConnections | undefined
   const input = { address, refusal, resourceId: resourceId ?? '', outsideWrites }
-  const baseEnvironment = createEnvironment(options, input)
+  const baseEnvironment = createEnvironment(options, input, () => openConnections)
   if (refusal !== undefined) return { environment: baseEnvironment }
   const [lockTimeoutMs, limit] = [rollbackLockTimeoutOf(options), answerLimitOf(options)]
   const phaseTwoConnections = createOwnConnections(source, lockTimeoutMs, limit)
   // These connections are separate, so that phase two never queues behind the application's reads.
   const lookAhead = createOwnConnections(source, lockTimeoutMs, limit, 4)
+  openConnections = lookAhead
   const environment = { ...baseEnvironment, lookAhead }
   const { undoTable } = environment
   const undoRows = {
@@ -204,6 +208,7 @@ function openResource(
   }
   const dialect = createUndoDialect(environment, phaseTwoConnections)
   const end = (): void => {
+    openConnections = undefined
     phaseTwoConnections.close()
     lookAhead.close()
     onClose?.()
@@ -250,6 +255,7 @@ interface EnvironmentInput {
 function createEnvironment(
   options: MysqlOptions,
   { address, refusal, resourceId, outsideWrites }: EnvironmentInput,
+  ownConnections: () => OwnConnections | undefined = () => undefined,
 ): AtEnvironment {
   const { undoLogTable = 'undo_log' } = options
   checkUndoLogTable(undoLogTable)
@@ -258,17 +264,15 @@ function createEnvironment(
   const baseEnvironment = branchEnvironmentOf(options, resourceId, 'mysql', outsideWrites)
   const { clock, random } = baseEnvironment
   const undoTable = createUndoTable({ name: undoLogTable, database, random })
+  const tables = createTableCache({ ttlMs, maxTables: 10_000, database, undoTable, refusal, clock })
+  const routines = createRoutineCache({ ttlMs, maxNames: 10_000, clock })
+  baseEnvironment.outsideWrites.schemaListeners.add(() => tables.clear())
+  const source = createUndoSource({ ...baseEnvironment.limits, tables, undoTable, ownConnections })
   return {
     ...baseEnvironment,
-    tables: createTableCache({
-      ttlMs,
-      maxTables: 10_000,
-      database,
-      undoTable,
-      refusal,
-      clock,
-    }),
-    routines: createRoutineCache({ ttlMs, maxNames: 10_000, clock }),
+    tables,
+    outsideLocks: new OutsideLocks(baseEnvironment, source),
+    routines,
     undoTable,
     preparedStatements: preparedStatementsOf(options),
     planOf: createPlanner(atOption('maxPlans', options.maxPlans, 2000, countRange), analyzeMysql),

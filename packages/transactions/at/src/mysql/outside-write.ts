@@ -6,6 +6,8 @@
  * SAVEPOINT, and the holder may need those rows to roll back. So the statement waits before it
  * runs, for the rows that a second connection finds without locking them. If it still hits a global
  * lock, it waits only `lockWaitWithRowLocksMs`, is rolled back to its savepoint, and fails.
+ *
+ * If the statement's rows cannot be found, it is checked against the tables that it may concern.
  */
 import { memoize, outsideXid, type Conflict, type Outcome } from '@settee/drivers/internal'
 import {
@@ -20,7 +22,9 @@ import { txError } from '@settee/tx/internal/resource'
 import { changedRows, type RecordedStatement } from '../branch.ts'
 import { retryOnConflict } from '../global-lock.ts'
 import type { LockableRecords } from '../lock-keys.ts'
-import { CheckedRows, findHeldRows, isSetteeTable, isRefusal } from '../outside-writes.ts'
+import { allTables } from '../open-branches.ts'
+import type { UnknownRows } from '../outside-locks.ts'
+import { CheckedRows, isSetteeTable, isRefusal } from '../outside-writes.ts'
 import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
 import { quoteName } from './column-types.ts'
 import { columnsNamed } from './constraints.ts'
@@ -36,12 +40,27 @@ import { deletion, insertion, refusalOfEffect, updateOf, type Effect } from './r
 import { bindInternal, join, type Fragment } from './sql-fragment.ts'
 import { isChangePlan, runStep, stepsOf, type Step } from './steps.ts'
 import type { Table } from './table.ts'
+import { concernsUnseenRows, reachOf, reachOfText } from './unknown-rows.ts'
 
 type Tables = readonly (readonly [NamedTableUse, Table])[]
 
 /** A step, with the tables in which a global transaction may hold rows. */
 interface CheckedStep extends Step {
   readonly tables: Tables
+  /** Set if it may also change rows that cannot be found. */
+  readonly unknownRows?: UnknownRows | undefined
+}
+
+type Checks = Pick<CheckedStep, 'tables' | 'unknownRows'>
+
+function needsCheck({ tables, unknownRows }: Checks): boolean {
+  return tables.length > 0 || unknownRows !== undefined
+}
+
+/** What some steps have changed or locked. */
+interface Written {
+  readonly rows: LockableRecords[]
+  readonly unknownRows: UnknownRows[]
 }
 
 const checkedRowsCache = memoize((_session: ApplicationSession) => ({
@@ -61,16 +80,33 @@ export class OutsideWrite {
     this.#callContext = { call }
   }
 
+  /** Runs a text that may commit, such as TRUNCATE or CALL. It can only wait before it runs. */
+  async runUnplanned(reason: unknown): Promise<void> {
+    const environment = this.#environment
+    const { call } = this.#callContext
+    const describe = async (): Promise<UnknownRows> => ({
+      reach: await reachOfText(this.#session, environment.tables, call.sql),
+      reason,
+    })
+    if (environment.lookAhead !== undefined) {
+      await retryOnConflict(environment, outsideXid, async () => {
+        const conflict = await environment.outsideLocks.findAffected(this.#session, describe)
+        return conflict === undefined ? { result: undefined } : { conflict }
+      })
+    }
+    await call.run()
+  }
+
   async run(plans: readonly Plan[]): Promise<void> {
     const { call } = this.#callContext
-    const tables = new Map<Plan, Tables>()
-    for (const plan of plans) tables.set(plan, await this.#tablesOf(plan))
-    const isChecked = tables.values().some((planTables) => planTables.length > 0)
+    const checks = new Map<Plan, Checks>()
+    for (const plan of plans) checks.set(plan, await this.#checksOf(plan))
+    const isChecked = checks.values().some(needsCheck)
     const diagnosticPlan = plans.find((plan) => plan.kind === 'PASS' && plan.question !== undefined)
     if (diagnosticPlan?.kind === 'PASS' && (isChecked || this.#session.hasOwnLast)) {
       throw txError(
         'SETTEE_TX_UNSUPPORTED_SQL',
-        `${diagnosticPlan.question} was refused: with respectGlobalLocks it would report on a statement ` +
+        `${diagnosticPlan.question} was refused: it would report on a statement ` +
           'that checks global locks; use affectedRows of the driver',
       )
     }
@@ -79,7 +115,7 @@ export class OutsideWrite {
       return
     }
     call.buffer()
-    const steps = stepsOf(call, plans).map((step) => ({ ...step, tables: tables.get(step.plan)! }))
+    const steps = stepsOf(call, plans).map((step) => ({ ...step, ...checks.get(step.plan)! }))
     // The server commits each statement of a string separately, but the rows of a batch together.
     for (const group of call.batch === undefined ? steps.map((step) => [step]) : [steps]) {
       await this.#runGroup(group)
@@ -90,23 +126,42 @@ export class OutsideWrite {
    * Tables that AT mode refuses to change are skipped, because no global transaction holds their
    * rows.
    */
-  async #tablesOf(plan: Plan): Promise<Tables> {
-    if (!isChangePlan(plan) || this.#environment.lookAhead === undefined) return []
+  async #checksOf(plan: Plan): Promise<Checks> {
+    const { lookAhead, routines, tables: cache, undoTable } = this.#environment
     const tables: (readonly [NamedTableUse, Table])[] = []
+    if (!isChangePlan(plan) || lookAhead === undefined) return { tables }
+    if (!(await undoTable.exists(this.#session))) return { tables }
+    const unseen: Table[] = []
     for (const use of plan.kind === 'INSERT' ? [plan.table] : plan.tables) {
       if (isSetteeTable(use.name)) continue
-      const table = await this.#environment.tables.byName(this.#session, use.name, use.schema)
-      if (table?.refusal !== undefined && table.foreignKeys.length + table.references.length > 0)
-        this.#environment.outsideWrites.warnUnchecked(table.refusal)
-      if (table === undefined || !mayHaveLocks(table)) continue
+      const table = await cache.byName(this.#session, use.name, use.schema)
+      if (table === undefined) continue
+      if (plan.kind !== 'LOCK' && concernsUnseenRows(table)) unseen.push(table)
+      if (!mayHaveLocks(table)) continue
       if (plan.kind !== 'INSERT' || !generatesAllKeys(plan, table)) tables.push([use, table])
     }
-    return tables
+    const refusal = await routines.check(this.#session, plan.calls).catch((error: unknown) => {
+      if (!isRefusal(error)) throw error
+      return error
+    })
+    if (refusal !== undefined) return { tables, unknownRows: { reach: allTables, reason: refusal } }
+    if (unseen.length === 0) return { tables }
+    const reason = `a change of "${unseen[0]!.name}" may concern other tables`
+    const reach = reachOf({ tables: unseen, isInsert: isPlainInsert(plan), hasImages: true })
+    return { tables, unknownRows: { reach, reason } }
+  }
+
+  async #findConflict({ rows, unknownRows }: Written): Promise<Conflict | undefined> {
+    const { outsideLocks } = this.#environment
+    let conflict = await outsideLocks.findHeld(this.#session, rows)
+    for (const one of new Set(unknownRows))
+      conflict ??= await outsideLocks.findAffected(this.#session, () => one)
+    return conflict
   }
 
   async #runGroup(steps: readonly CheckedStep[]): Promise<void> {
     const environment = this.#environment
-    if (steps[0]!.tables.length === 0) {
+    if (!needsCheck(steps[0]!)) {
       for (const step of steps) await runStep(this.#callContext, step, step.plan.text)
       return
     }
@@ -118,8 +173,9 @@ export class OutsideWrite {
     }
     const checkedRows = this.#checkedRows(state)
     await retryOnConflict(environment, outsideXid, async () => {
-      const expectedRows = checkedRows.without(await this.#lookAhead(steps, state))
-      const conflict = await findHeldRows(environment, expectedRows)
+      const rows = checkedRows.without(await this.#lookAhead(steps, state))
+      const unknownRows = steps.flatMap((step) => step.unknownRows ?? [])
+      const conflict = await this.#findConflict({ rows: [...rows], unknownRows })
       if (conflict !== undefined) return { conflict }
       return { result: await this.#runUnderSavepoint(steps, state, checkedRows) }
     })
@@ -141,7 +197,7 @@ export class OutsideWrite {
     let conflict: Conflict | undefined
     await session.run('START TRANSACTION')
     try {
-      conflict = await findHeldRows(this.#environment, await this.#runSteps(steps, state))
+      conflict = await this.#findConflict(await this.#runSteps(steps, state))
     } catch (error) {
       await rollBack(session, error)
       throw error
@@ -165,12 +221,13 @@ export class OutsideWrite {
     let conflict: Conflict | undefined
     await this.#session.run('SAVEPOINT settee_write')
     try {
-      const rows = checkedRows.without(await this.#runSteps(steps, state))
+      const written = await this.#runSteps(steps, state)
+      const rows = [...checkedRows.without(written.rows)]
       await retryOnConflict(
         { ...environment, limits, holdLocks: undefined },
         outsideXid,
         async () => {
-          conflict = await findHeldRows(environment, rows)
+          conflict = await this.#findConflict({ ...written, rows })
           return conflict === undefined ? { result: undefined } : { conflict }
         },
       )
@@ -185,18 +242,22 @@ export class OutsideWrite {
     }
   }
 
-  /** @returns the rows that the steps have changed or locked. */
-  async #runSteps(steps: readonly CheckedStep[], state: SessionState): Promise<LockableRecords[]> {
-    const rows: LockableRecords[] = []
+  async #runSteps(steps: readonly CheckedStep[], state: SessionState): Promise<Written> {
+    const written: Written = { rows: [], unknownRows: [] }
     const checkedTables = new Set<string>()
-    for (const step of steps) rows.push(...(await this.#runStep(step, state, checkedTables)))
-    return rows
+    for (const step of steps) {
+      if (step.unknownRows !== undefined) written.unknownRows.push(step.unknownRows)
+      if (step.tables.length === 0) await runStep(this.#callContext, step, step.plan.text)
+      else written.rows.push(...(await this.#runStep(step, state, checkedTables, written)))
+    }
+    return written
   }
 
   async #runStep(
     step: CheckedStep,
     state: SessionState,
     checkedTables: Set<string>,
+    { unknownRows }: Written,
   ): Promise<readonly LockableRecords[]> {
     const session = this.#session
     const plan = step.plan as ChangePlan
@@ -216,6 +277,10 @@ export class OutsideWrite {
       checkedTables,
       pendingStatements: [],
       isOutside: true,
+      onUnknownRows: (reason) => {
+        const tables = step.tables.map(([, table]) => table)
+        unknownRows.push({ reach: reachOf({ tables, isInsert: isPlainInsert(plan) }), reason })
+      },
       buffer: () => {},
       noteRolledBack: () => {},
     }
@@ -230,7 +295,7 @@ export class OutsideWrite {
       // here, because only its keys are needed.
       const search = hasRun || plan.kind === 'INSERT' ? undefined : keySearchOf(step)
       if (search !== undefined) return runWithoutImages(execution, step, search)
-      environment.outsideWrites.warnUnchecked(error)
+      execution.onUnknownRows!(error)
       if (!hasRun) await run(plan.text)
       return []
     }
@@ -249,7 +314,7 @@ export class OutsideWrite {
     const lockingClauses = /\bfor\s+share\b|\bshare\s+mode\b|\bnowait\b|\bskip\s+locked\b/i
     if (state.database !== tables.database) return rows
     for (const step of steps) {
-      const search = keySearchOf(step)
+      const search = step.tables.length === 0 ? undefined : keySearchOf(step)
       if (search === undefined || lockingClauses.test(bindInternal(search, step.values).sql))
         continue
       // Errors are ignored, because this read only helps to avoid a conflict. The check after the
@@ -259,6 +324,10 @@ export class OutsideWrite {
     }
     return rows
   }
+}
+
+function isPlainInsert(plan: Plan): boolean {
+  return plan.kind === 'INSERT' && !plan.isReplace && plan.onDuplicate === undefined
 }
 
 function mayHaveLocks(table: Table): boolean {

@@ -20,6 +20,8 @@ export interface Assignment {
 
 export interface StoredProgram {
   readonly writesTables: boolean
+  /** Its identifiers. Any of them may name a table. */
+  readonly names: readonly string[]
   readonly assigns: readonly Assignment[]
   readonly readsClock: boolean
   /** Whether it raises an error with SIGNAL. */
@@ -53,6 +55,7 @@ export function analyzeProgram(definition: string, sqlMode: string): StoredProgr
   const maySignal = words.includes('SIGNAL') || words.includes('RESIGNAL')
   return {
     writesTables,
+    names: tokens.flatMap(({ name }) => name ?? []),
     assigns: findAssignments(tokens),
     readsClock: readsClock(textOf(tokens)),
     signals: isUnconditional ? 'always' : maySignal ? 'sometimes' : 'never',

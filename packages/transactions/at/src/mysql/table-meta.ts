@@ -137,6 +137,19 @@ export function createTableCache(options: TableCacheOptions): TableCache {
   }
 }
 
+/** Finds a table by its name in the undo log, which omits the resource's own database. */
+export function findLoggedTable(
+  session: MysqlSession,
+  tables: TableCache,
+  text: string,
+): Promise<Table | undefined> {
+  const parts = Array.from(text.matchAll(/`((?:[^`]|``)*)`|[^.`]+/g), ([part, quoted]) =>
+    quoted === undefined ? part : quoted.replaceAll('``', '`'),
+  )
+  const [name = text, schema = tables.database] = parts.toReversed()
+  return tables.byName(session, name, schema)
+}
+
 /** Loads the metadata of a table, whatever letter case the server stores its name in. */
 async function loadTable(
   session: MysqlSession,
@@ -170,6 +183,7 @@ async function loadTable(
     schema,
     sql,
     name: nameOf(schema, tableName),
+    isView: /VIEW/.test(kind),
     columns,
     keyName: key?.name ?? '',
     primaryKey: uniqueKeys.find((one) => one.name === key?.name)?.columns ?? [],
@@ -224,6 +238,7 @@ async function loadTemporaryTable(
     schema: database,
     sql,
     name,
+    isView: false,
     columns: [],
     primaryKey: [],
     uniqueKeys: [],

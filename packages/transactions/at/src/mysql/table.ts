@@ -51,6 +51,7 @@ export interface Table {
    * resource's database.
    */
   readonly name: string
+  readonly isView: boolean
   readonly columns: readonly Column[]
   /** The index that identifies rows: `PRIMARY`, or else a unique key without nulls. */
   readonly keyName: string
@@ -77,6 +78,8 @@ export interface KeyPart {
   readonly read: (prefix: string) => string
   /** Set for numbers and times, whose padding with zeros can differ between parent and child. */
   readonly isPadded?: boolean
+  /** Set if the part is the value of this stored column, an integer. */
+  readonly integerColumn?: string | undefined
 }
 
 export interface Constraint {
@@ -104,6 +107,8 @@ export interface Trigger {
   readonly readsClock: boolean
   readonly signals: StoredProgram['signals']
   readonly obstacle: Obstacle | undefined
+  /** The identifiers in its body; undefined if it cannot be read, or calls a procedure. */
+  readonly names: readonly string[] | undefined
 }
 
 export interface Refusal extends Error {

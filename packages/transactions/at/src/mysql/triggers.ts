@@ -127,6 +127,7 @@ export async function readTriggers(
       assigns,
       variables: [],
       readsClock: false,
+      names: program?.calls.some(({ type }) => type === 'PROCEDURE') ? undefined : program?.names,
       ...effects,
     })
   }
@@ -177,6 +178,7 @@ WHERE ROUTINE_TYPE = ? AND ROUTINE_SCHEMA = ? AND ROUTINE_NAME = ?`
 
 const builtIn: StoredProgram = {
   writesTables: false,
+  names: [],
   assigns: [],
   variables: [],
   readsClock: false,

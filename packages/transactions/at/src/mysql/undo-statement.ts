@@ -17,7 +17,7 @@ import { runInOneRoundTrip } from './compound-statement.ts'
 import { changedColumns, fieldOf, keyOf, readRowsByKey, rowIdOf, storedColumns } from './images.ts'
 import { isRefusal } from '../outside-writes.ts'
 import { cascadesOf, mayRemoveKey, refusalOfEffect, updateOf } from './row-effects.ts'
-import type { TableCache } from './table-meta.ts'
+import { findLoggedTable, type TableCache } from './table-meta.ts'
 import type { Column, Table } from './table.ts'
 import type { TriggerValues } from './trigger-values.ts'
 import { mayKeepTriggerValue } from './triggers.ts'
@@ -105,7 +105,7 @@ async function findCurrentTable(
   checkedTables: Set<Table>,
 ): Promise<Table | undefined> {
   const { extension, sqlType, tableName, afterImage } = record
-  const table = await findTable(session, tables, tableName)
+  const table = await findLoggedTable(session, tables, tableName)
   if (table === undefined || isTrial || checkedTables.has(table)) return table
   const names = afterImage.rows[0]?.fields.map(({ name }) => name) ?? []
   if (
@@ -121,7 +121,7 @@ async function findCurrentTable(
   } catch (error) {
     if (!isRefusal(error)) throw error
   }
-  return findTable(session, tables, tableName)
+  return findLoggedTable(session, tables, tableName)
 }
 
 interface Failure extends DirtyStatement {
@@ -318,19 +318,6 @@ function changeOf(
   // Earlier statements must skip this row, because the operator did not choose their before image.
   repair.settled.add(name)
   return repair.choice === 'after' ? { from: now, to: after } : undefined
-}
-
-/** Finds a table by its name in the undo log, which omits the resource's own database. */
-function findTable(
-  session: MysqlSession,
-  tables: TableCache,
-  text: string,
-): Promise<Table | undefined> {
-  const parts = Array.from(text.matchAll(/`((?:[^`]|``)*)`|[^.`]+/g), ([part, quoted]) =>
-    quoted === undefined ? part : quoted.replaceAll('``', '`'),
-  )
-  const [name = text, schema = tables.database] = parts.toReversed()
-  return tables.byName(session, name, schema)
 }
 
 /** The columns of an image; undefined if one of them no longer exists. */

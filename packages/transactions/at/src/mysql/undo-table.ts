@@ -14,7 +14,7 @@
  *
  * Seata's equivalent: script/db/mysql.sql and org.apache.seata.rm.datasource.undo.mysql.
  */
-import type { MysqlSession, RawValue } from '@settee/drivers/internal/mysql'
+import { errnoOf, type MysqlSession, type RawValue } from '@settee/drivers/internal/mysql'
 import type { Random } from '@settee/kit/internal'
 import { txError, type UndoLogKey } from '@settee/tx/internal/resource'
 import type { PackedUndoLog } from '../undo/compression.ts'
@@ -72,10 +72,16 @@ export interface UndoTable {
   /** Inserts the rollback marker, which keeps a late phase one from committing. */
   insertRollbackMarker(session: MysqlSession, branch: BranchKey): Promise<void>
   /**
-   * Reads the row of a branch, with its parts joined, and locks it until the local transaction
-   * ends.
+   * Reads the row of a branch, with its parts joined. By default it locks the row until the local
+   * transaction ends.
    */
-  select(session: MysqlSession, branch: BranchKey): Promise<UndoRow | undefined>
+  select(
+    session: MysqlSession,
+    branch: BranchKey,
+    options?: { readonly isLocking: boolean },
+  ): Promise<UndoRow | undefined>
+  /** The branches that have an undo log; none if this user finds no such table. */
+  list(session: MysqlSession, limit: number): Promise<readonly BranchKey[]>
   /** The branches of a global transaction that have an undo log, the latest first. */
   findBranches(session: MysqlSession, xid: string): Promise<readonly BranchKey[]>
   delete(session: MysqlSession, branches: readonly BranchKey[]): Promise<void>
@@ -183,7 +189,8 @@ export function createUndoTable({ name, database, random }: UndoTableOptions): U
       const { sql: text, values } = insertRow({ branch, log }, statusFinished)
       await session.run(text, values)
     },
-    select: (session, branch) => selectRow(session, sql, branch),
+    select: (session, ...rest) => selectRow(session, sql, ...rest),
+    list: (session, limit) => listRows(session, sql, limit),
     findBranches: (session, xid) => selectBranches(session, sql, xid),
     delete: (session, branches) => deleteRows(session, sql, branches),
     async deleteOld(session, saveDays, limit) {
@@ -229,14 +236,35 @@ function splitLog(
   return [{ branch, log: first }, ...otherParts]
 }
 
+/** No database is selected, or the table does not exist, or the user has no privilege on it. */
+const missingTableErrors: ReadonlySet<number | undefined> = new Set([1046, 1146, 1142])
+
+async function listRows(
+  session: MysqlSession,
+  sql: string,
+  limit: number,
+): Promise<readonly BranchKey[]> {
+  try {
+    const { rows } = await session.run(
+      `SELECT xid, branch_id FROM ${sql} WHERE log_status = ${statusNormal} ` +
+        `AND context NOT LIKE 'branchId=%' LIMIT ${limit}`,
+    )
+    return rows.map(([xid, id]) => ({ xid: String(xid), branchId: BigInt(String(id)) }))
+  } catch (error) {
+    if (!missingTableErrors.has(errnoOf(error))) throw error
+    return []
+  }
+}
+
 async function selectRow(
   session: MysqlSession,
   sql: string,
   { xid, branchId }: BranchKey,
+  { isLocking } = { isLocking: true },
 ): Promise<UndoRow | undefined> {
   const { rows } = await session.run(
     `SELECT context, rollback_info, log_status FROM ${sql} ` +
-      'WHERE xid = ? AND branch_id = ? FOR UPDATE',
+      `WHERE xid = ? AND branch_id = ?${isLocking ? ' FOR UPDATE' : ''}`,
     [xid, branchId],
   )
   const row = rows[0]

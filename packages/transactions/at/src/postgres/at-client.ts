@@ -141,8 +141,7 @@ export class AtClient {
   /** Checks a query that submits itself, such as a cursor, because it bypasses the undo log. */
   async checkReads(text: unknown, xid: string | undefined): Promise<void> {
     if (xid === outsideXid && this.#local === undefined) {
-      if (typeof text === 'string' && (await this.planOf(text, xid)).kind === 'PASS') return
-      return this.#environment.outsideWrites.warnUnchecked('it is sent by a cursor or stream')
+      return (await loadOutsideWrite()).checkOutsideStream(this.#environment, this.#session, text)
     }
     const plan = typeof text === 'string' ? await this.planOf(text) : undefined
     if (plan === undefined || plan.kind !== 'PASS') throw refuseCursor()

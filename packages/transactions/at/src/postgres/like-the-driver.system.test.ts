@@ -210,6 +210,7 @@ test('on a pipelining connection queries from outside and inside keep their orde
   const { pool } = createPostgresResource({
     pool: server.openPool(fixture.address.database!, { pipeline: true } as pg.PoolConfig),
     port: coordinator,
+    respectGlobalLocks: false,
   })
   assert.throws(() => createPostgresResource({ pool, port: coordinator }), /already/)
   const client = await pool.connect()

@@ -1,4 +1,4 @@
-/** Only applications that check their writes outside of global transactions need this code. */
+/** Only applications that write outside of global transactions need this code. */
 import type * as OutsideWrite from './outside-write.ts'
 
 let loading: Promise<typeof OutsideWrite> | undefined

@@ -8,9 +8,10 @@
  * ```
  *
  * Both kinds of rollback release the statement's row locks, so the holder can roll back meanwhile.
+ * If the statement's rows cannot be found, the check is made for the tables that it has locked.
  */
 import { randomUUID } from 'node:crypto'
-import { memoize, outsideXid, type Outcome } from '@settee/drivers/internal'
+import { memoize, outsideXid, type Conflict, type Outcome } from '@settee/drivers/internal'
 import {
   sqlState,
   type Handled,
@@ -20,7 +21,8 @@ import {
 } from '@settee/drivers/internal/postgres'
 import { retryOnConflict } from '../global-lock.ts'
 import type { LockableRecords } from '../lock-keys.ts'
-import { CheckedRows, findHeldRows, isSetteeTable, isRefusal } from '../outside-writes.ts'
+import { allTables } from '../open-branches.ts'
+import { CheckedRows, isSetteeTable, isRefusal, tablesNamedIn } from '../outside-writes.ts'
 import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
 import { Effect } from './catalog/routine-source.ts'
 import type { Table } from './catalog/table.ts'
@@ -32,30 +34,26 @@ import {
   isTransactionPlan,
   referenceOf,
   relationsOf,
+  type OpaquePlan,
+  type PassPlan,
   type Plan,
   type SinglePlan,
 } from './plan.ts'
 import type { Change } from './record/change.ts'
 import type { Recording } from './record/recording.ts'
 import { isAltered } from './record/refusals.ts'
+import { planOutside, readReach, waitForBranches } from './unknown-rows.ts'
+
+export { planOutside }
 
 interface Statement extends Pick<Recording, 'query' | 'send'> {
   readonly plan: SinglePlan
+  /** Why its rows cannot be found. It then runs unchanged. */
+  readonly unknownRows?: unknown
 }
 
-/** Plans a statement. A statement that cannot be analysed runs unchanged, with a warning. */
-export async function planOutside(
-  environment: AtEnvironment,
-  session: PgClient,
-  text: string,
-): Promise<Plan> {
-  try {
-    return await environment.planOf(session, text)
-  } catch (error) {
-    if (!isRefusal(error)) throw error
-    environment.outsideWrites.warnUnchecked(error)
-    return { kind: 'PASS', calls: [] }
-  }
+function isChecked({ plan, unknownRows }: Statement): boolean {
+  return isChangePlan(plan) || unknownRows !== undefined
 }
 
 /**
@@ -66,17 +64,17 @@ export async function runOutsideWrite(
   session: PgClient,
   { plan, query, isPooled }: { plan: Plan; query: PgQuery; isPooled: boolean },
 ): Promise<Handled> {
+  if (plan.kind === 'OPAQUE' && plan.isUnplanned === 'text')
+    return waitByName(environment, session, query.text, plan.refusal!())
   const parts = plan.kind === 'MANY' ? plan.statements : [{ plan, text: query.text }]
   const statements: Statement[] = []
   for (const part of parts) {
     const resolved = await resolvePlan(environment, session, part.plan)
-    statements.push({ plan: resolved, query: { ...query, text: part.text } })
+    statements.push({ ...resolved, query: { ...query, text: part.text } })
   }
-  if (!statements.some((statement) => isChangePlan(statement.plan))) return undefined
-  if (query.binary === true) {
-    environment.outsideWrites.warnUnchecked('its result is requested in binary format')
-    return undefined
-  }
+  if (!statements.some(isChecked)) return undefined
+  if (query.binary === true)
+    return waitByName(environment, session, query.text, 'its result is requested in binary format')
   // For several statements the driver returns an array, although its type does not declare that.
   const toHandled = (results: PgResult[]): Handled => ({
     result: plan.kind === 'MANY' ? (results as unknown as PgResult) : results[0]!,
@@ -84,7 +82,7 @@ export async function runOutsideWrite(
   if (statements.some((statement) => isTransactionPlan(statement.plan))) {
     const results: PgResult[] = []
     for (const statement of statements) {
-      if (isChangePlan(statement.plan))
+      if (isChecked(statement))
         results.push(...(await runWithLockWait(environment, session, [statement])))
       else results.push(await session.query(statement.query))
     }
@@ -103,36 +101,70 @@ export async function runOutsideCopy(
   session: PgClient,
   { plan, query, send }: { plan: Plan; query: PgQuery; send: () => Promise<void> },
 ): Promise<void> {
-  if (plan.kind !== 'OPAQUE' || (await resolvePlan(environment, session, plan)) !== plan)
-    return send()
-  await runWithLockWait(environment, session, [{ plan, query, send }])
+  const resolved = plan.kind === 'OPAQUE' && (await resolvePlan(environment, session, plan))
+  if (!resolved || !isChecked({ ...resolved, query })) return send()
+  await runWithLockWait(environment, session, [{ ...resolved, query, send }])
+}
+
+/** A cursor or stream talks to the server itself, so it can only wait before it runs. */
+export async function checkOutsideStream(
+  environment: AtEnvironment,
+  session: PgClient,
+  text: unknown,
+): Promise<void> {
+  if (typeof text !== 'string' || (await planOutside(environment, session, text)).kind === 'PASS')
+    return
+  await waitByName(environment, session, text, 'it is sent by a cursor or stream')
+}
+
+async function waitByName(
+  environment: AtEnvironment,
+  session: PgClient,
+  text: string,
+  reason: unknown,
+): Promise<undefined> {
+  await waitForBranches(environment, session, { reach: tablesNamedIn(text), reason })
+  return undefined
 }
 
 const unchanged: SinglePlan = { kind: 'PASS', calls: [] }
 
-/** Returns a plan for a change only if the statement's rows can be found, and may have locks. */
+/** Keeps the plan of a change only if the statement's rows can be found, and may have locks. */
 async function resolvePlan(
-  { tables, outsideWrites }: AtEnvironment,
+  { tables, undoTable }: AtEnvironment,
   session: PgClient,
   plan: SinglePlan,
-): Promise<SinglePlan> {
-  if (isTransactionPlan(plan)) return plan
-  if (plan.kind === 'PASS' || plan.kind === 'OPAQUE') {
-    const calls = await tables.routines.check(session, plan.calls)
-    if (plan.kind === 'PASS' && (plan.isStreamed || calls.effect < Effect.unknown)) return plan
-    if (await tables.routines.hasCapture(session)) {
-      return plan.kind === 'OPAQUE' ? plan : { kind: 'OPAQUE', calls: plan.calls }
-    }
-    const refusal = plan.kind === 'OPAQUE' ? plan.refusal : calls.refusal
-    if (refusal !== undefined) outsideWrites.warnUnchecked(refusal())
-    return unchanged
-  }
+): Promise<Omit<Statement, 'query'>> {
+  if (isTransactionPlan(plan)) return { plan }
+  if ((await undoTable.find(session)) === undefined) return { plan: unchanged }
+  if (plan.kind === 'PASS' || plan.kind === 'OPAQUE') return resolveCalls(tables, session, plan)
+  let unknownRows: string | undefined
   for (const relation of relationsOf(plan)) {
     if (isSetteeTable(relation.name)) continue
     const named = await tables.byName(session, referenceOf(relation))
-    if (named !== undefined && mayMeetLocks(named.root ?? named, plan)) return plan
+    const table = named?.root ?? named
+    if (table === undefined) continue
+    if (mayMeetLocks(table, plan)) return { plan }
+    if (plan.kind !== 'LOCK' && concernsOthers(table))
+      unknownRows = `a change of "${table.label}" may concern other tables`
   }
-  return unchanged
+  unknownRows ??= (await tables.routines.check(session, plan.calls)).refusal?.().message
+  return { plan: unchanged, unknownRows }
+}
+
+async function resolveCalls(
+  { routines }: AtEnvironment['tables'],
+  session: PgClient,
+  plan: PassPlan | OpaquePlan,
+): Promise<Omit<Statement, 'query'>> {
+  const calls = await routines.check(session, plan.calls)
+  if (plan.kind === 'PASS' && (plan.isStreamed || calls.effect < Effect.unknown)) return { plan }
+  const opaque: OpaquePlan = plan.kind === 'OPAQUE' ? plan : { kind: 'OPAQUE', calls: plan.calls }
+  if (opaque.isUnplanned === undefined && (await routines.hasCapture(session)))
+    return { plan: opaque }
+  const unknownRows =
+    (opaque.refusal ?? calls.refusal)?.() ?? 'it reaches a function that may write'
+  return { plan: unchanged, unknownRows }
 }
 
 function mayMeetLocks(table: Table, plan: SinglePlan): boolean {
@@ -140,6 +172,11 @@ function mayMeetLocks(table: Table, plan: SinglePlan): boolean {
   if (table.imageObstacle === undefined) return true
   // Even if no global transaction can hold the rows of the table, they may reference locked rows.
   return plan.kind !== 'LOCK' && (table.isCaptured || table.isView || table.references.length > 0)
+}
+
+function concernsOthers({ isView, references, referencedBy, triggers }: Table): boolean {
+  const hasForeignKeys = references.length + referencedBy.length > 0
+  return isView || hasForeignKeys || triggers.some(({ effect }) => effect >= Effect.unknown)
 }
 
 interface TransactionScope {
@@ -199,19 +236,19 @@ async function attempt(
   const cache = scope === savepointScope ? await checkedRowsOf(session) : undefined
   const locked: LockableRecords[] = []
   const deferred = new Set<Change['deferred']>()
+  let reason = statements.find(({ unknownRows }) => unknownRows !== undefined)?.unknownRows
+  const onUnknownRows = (cause: unknown): void => void (reason ??= cause)
   await session.query({ text: scope.begin })
   try {
     for (const statement of statements) {
       const { query } = statement
-      const change = await runChange(environment, session, statement)
+      const change = await runChange(environment, session, statement, onUnknownRows)
       results.push(change.result)
       deferred.add(change.deferred)
       const commitsNext = cache === undefined && statement === statements.at(-1)
       const late = commitsNext ? await runDeferred(environment, session, deferred, locked) : []
-      const conflict = await findHeldRows(
-        environment,
-        cache?.rows.without(change.locked) ?? [...change.locked, ...late],
-      )
+      const rows = cache?.rows.without(change.locked) ?? [...change.locked, ...late]
+      const conflict = await findConflict(environment, session, rows, reason)
       // Do not remember rows of FOR KEY SHARE as checked, because that lock does not keep a branch
       // from changing the row.
       if (!/\bkey\s+share\b/i.test(query.text)) locked.push(...change.locked)
@@ -222,13 +259,15 @@ async function attempt(
   } catch (error) {
     await session.query({ text: scope.undo }).catch(() => {})
     invalidateTables(environment, error)
-    if (statements[0]!.send || !mayComeFromCheck(error)) throw error
-    if (!isRepeated && isAltered(error)) {
-      return attempt(environment, session, statements, scope, true)
-    }
-    const result = await runUnchecked(session, statements, scope)
-    environment.outsideWrites.warnUnchecked(error)
-    return { result }
+    if (statements[0]!.send) throw error
+    if (sqlState(error) === invalidTermination && scope === topLevelScope)
+      return runProcedure(environment, session, statements)
+    if (!mayComeFromCheck(error) || !statements.some(({ plan }) => isChangePlan(plan))) throw error
+    const isStale = !isRepeated && isAltered(error)
+    const again = statements.map((one) =>
+      isStale ? one : { ...one, plan: unchanged, unknownRows: error },
+    )
+    return attempt(environment, session, again, scope, true)
   }
   if (cache === undefined) {
     noteCommit()
@@ -239,6 +278,20 @@ async function attempt(
     cache.rows.add(locked)
   }
   return { result: results }
+}
+
+async function findConflict(
+  { outsideLocks }: AtEnvironment,
+  session: PgClient,
+  rows: readonly LockableRecords[],
+  reason: unknown,
+): Promise<Conflict | undefined> {
+  const conflict = await outsideLocks.findHeld(session, rows)
+  if (conflict !== undefined || reason === undefined) return conflict
+  return outsideLocks.findAffected(session, async () => ({
+    reach: await readReach(session),
+    reason,
+  }))
 }
 
 /**
@@ -258,23 +311,25 @@ async function runDeferred(
   return [...earlierLocks, ...(await runChange(environment, session, { plan, query })).locked]
 }
 
-/** Sends the statements as one string, which the server treats as the application's own. */
-async function runUnchecked(
+const invalidTermination = '2D000'
+
+/** A procedure that commits cannot run in the check's transaction, so it is checked beforehand. */
+async function runProcedure(
+  { outsideLocks }: AtEnvironment,
   session: PgClient,
   statements: readonly Statement[],
-  scope: TransactionScope,
-): Promise<PgResult[]> {
-  if (scope === topLevelScope) noteCommit()
+): Promise<Outcome<PgResult[]>> {
+  const unknownRows = { reach: allTables, reason: 'it runs code that commits' }
+  const conflict = await outsideLocks.findAffected(session, () => unknownRows)
+  if (conflict !== undefined) return { conflict }
+  noteCommit()
   const text = statements.map(({ query }) => query.text).join('\n;')
-  return [await session.query({ ...statements[0]!.query, text })].flat()
+  return { result: [await session.query({ ...statements[0]!.query, text })].flat() }
 }
 
-/**
- * Whether the statement may succeed without the check: a role or policy may allow it but not its
- * RETURNING, and a procedure cannot commit inside the check's transaction.
- */
+/** Whether the statement may succeed unchanged: a role or policy may allow it but not its RETURNING. */
 function mayComeFromCheck(error: unknown): boolean {
-  return isRefusal(error) || sqlState(error) === '42501' || sqlState(error) === '2D000'
+  return isRefusal(error) || sqlState(error) === '42501'
 }
 
 const checkedRowsCache = memoize((_session: PgClient) => ({ token: '', rows: new CheckedRows() }))
@@ -298,17 +353,29 @@ async function runChange(
   environment: AtEnvironment,
   client: PgClient,
   { plan, query, send }: Statement,
+  onUnknownRows?: Recording['onUnknownRows'],
 ): Promise<Pick<Change, 'result' | 'locked' | 'deferred'>> {
-  if (!isChangePlan(plan)) return { result: await client.query(query), locked: [] }
+  if (!isChangePlan(plan)) return { result: await runAsSent(client, query, send), locked: [] }
   const recording = {
     environment: withoutRowLimit(environment),
     client,
     query,
     send,
     isOutside: true,
+    onUnknownRows,
   }
   const { prepareChange } = await loadEngine()
   return (await prepareChange(recording, plan))()
+}
+
+async function runAsSent(
+  client: PgClient,
+  query: PgQuery,
+  send: Statement['send'],
+): Promise<PgResult> {
+  if (send === undefined) return client.query(query)
+  await send()
+  return { command: 'COPY', rowCount: null, rows: [], fields: [] }
 }
 
 /** Nothing is undone here, so any number of rows is accepted. */

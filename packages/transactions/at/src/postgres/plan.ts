@@ -24,6 +24,11 @@ export interface OpaquePlan {
   readonly calls: readonly FunctionCall[]
   /** Creates the error for a database without them. If it is absent, only a write is an error. */
   readonly refusal?: () => Error
+  /**
+   * Set outside of global transactions for what they would refuse: one `statement`, or a `text` that
+   * may also begin or end a transaction.
+   */
+  readonly isUnplanned?: 'statement' | 'text'
 }
 
 /** Statements whose rows are recorded, or checked for global locks. */

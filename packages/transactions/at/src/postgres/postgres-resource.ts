@@ -53,10 +53,11 @@ import {
   rollbackLockTimeoutOf,
   tableTtlOf,
   type AtOptions,
+  type UndoRows,
 } from '../resource.ts'
-import type { BranchKey } from '../undo/undo-log.ts'
 import { retryOnConflict } from '../global-lock.ts'
 import { withIdentity } from '../database-resource.ts'
+import { OutsideLocks } from '../outside-locks.ts'
 import { OutsideWriteMonitor } from '../outside-writes.ts'
 import { AtClient } from './at-client.ts'
 import { TableCache } from './catalog/table-cache.ts'
@@ -65,7 +66,8 @@ import { passesOnPool } from './pass-plan.ts'
 import { createPlanner } from './planner.ts'
 import { Roles } from './roles.ts'
 import { createUndoDialect } from './undo-dialect.ts'
-import { checkUndoLogTable, createUndoTable } from './undo-table.ts'
+import { createUndoSource } from './undo-source.ts'
+import { checkUndoLogTable, createUndoTable, type UndoTable } from './undo-table.ts'
 
 export interface PostgresResourceOptions<Pool extends PgPool> extends PostgresOptions {
   /** The application's pool. The application is responsible for ending it. */
@@ -224,9 +226,20 @@ function openResource(
   const maxPlanBytes = atOption('maxPlanBytes', options.maxPlanBytes, 32 * 2 ** 20, sizeRange)
   const anyConnection: Connection = { query: (query) => onPool((client) => client.query(query)) }
   const identity = createPostgresIdentity(anyConnection, clock, (client) => undoTable.find(client))
+  const tables = new TableCache({ ttlMs, maxTables: 10_000, undoLogTable, undoTable, clock })
+  baseEnvironment.outsideWrites.schemaListeners.add(() => tables.clear())
+  let isClosed = false
+  const ownConnection = (): Connection | undefined => (isClosed ? undefined : anyConnection)
+  const undoSource = createUndoSource({
+    ...baseEnvironment.limits,
+    tables,
+    undoTable,
+    ownConnection,
+  })
   const environment: AtEnvironment = {
     ...baseEnvironment,
-    tables: new TableCache({ ttlMs, maxTables: 10_000, undoLogTable, undoTable, clock }),
+    tables,
+    outsideLocks: new OutsideLocks(baseEnvironment, undoSource),
     roles: new Roles(undoTable, clock, ttlMs),
     undoTable,
     openClient(session) {
@@ -250,19 +263,15 @@ function openResource(
       if (isSetteeError(error, 'SETTEE_TX_DATABASE_UNAVAILABLE')) throw error
       return inOwnTransaction(pool, lockTimeoutMs, work)
     })
-  const undoRows = {
-    delete: (branches: readonly BranchKey[]) =>
-      onPool((client) => undoTable.delete(client, branches)),
-    deleteOld: (saveDays: number, limit: number) =>
-      onPool((client) => undoTable.deleteOld(client, saveDays, limit)),
-    find: (ageMs: number, limit: number) =>
-      onPool((client) => undoTable.findOld(client, ageMs, limit)),
-  }
   const end = (): Promise<void> => {
+    isClosed = true
     options.onClose?.()
     return connections.end()
   }
-  const phaseTwo = createAtResource(environment, dialect, undoRows, { ...options, end })
+  const phaseTwo = createAtResource(environment, dialect, undoRowsOf(undoTable, onPool), {
+    ...options,
+    end,
+  })
   const resource = withIdentity(phaseTwo, {
     ...options,
     environment,
@@ -272,6 +281,18 @@ function openResource(
   })
   options.register?.(resource)
   return { environment, resource }
+}
+
+function undoRowsOf(
+  undoTable: UndoTable,
+  onPool: <Result>(work: (client: Connection) => Promise<Result>) => Promise<Result>,
+): UndoRows {
+  return {
+    delete: (branches) => onPool((client) => undoTable.delete(client, branches)),
+    deleteOld: (saveDays, limit) =>
+      onPool((client) => undoTable.deleteOld(client, saveDays, limit)),
+    find: (ageMs, limit) => onPool((client) => undoTable.findOld(client, ageMs, limit)),
+  }
 }
 
 function catchAll(pool: PgPool, rethrow: (error: unknown) => never): PgPool {

@@ -13,6 +13,7 @@ import { packUndoLog, type PackedUndoLog } from '../undo/compression.ts'
 import type { UndoRow } from '../undo-branch.ts'
 import { checkNotSplit } from '../undo/undo-context.ts'
 import type { BranchKey } from '../undo/undo-log.ts'
+import { queryRows } from './internal-query.ts'
 import { queryAfter } from './pipeline.ts'
 
 /** log_status of a row that holds an undo log. */
@@ -96,8 +97,14 @@ export interface UndoTable {
   insertAndCommit(client: PgClient, branch: BranchKey, log: PackedUndoLog): Promise<PgResult>
   /** Whether an error means that the branch already has a row. */
   isDuplicateUndoRow(error: unknown): boolean
-  /** The row of a branch, locked until the local transaction ends. */
-  select(client: Connection, branch: BranchKey): Promise<PostgresUndoRow | undefined>
+  /** The row of a branch. By default it is locked until the local transaction ends. */
+  select(
+    client: Connection,
+    branch: BranchKey,
+    options?: { readonly isLocking: boolean },
+  ): Promise<PostgresUndoRow | undefined>
+  /** The branches that have an undo log; none if the table does not exist. */
+  list(client: Connection, limit: number): Promise<readonly BranchKey[]>
   /**
    * Replaces the stored trigger values of the branch's transaction, after its own row is deleted.
    * They are kept as its rollback marker, and only while other branches wait for their rollback.
@@ -155,7 +162,8 @@ export function createUndoTable(name: string): UndoTable {
     isDuplicateUndoRow: (error) =>
       sqlState(error) === '23505' &&
       (error as { readonly table?: unknown }).table === name.split('.').at(-1),
-    select: async (client, branch) => selectRow(client, await tableOf(client), branch),
+    select: async (client, ...rest) => selectRow(client, await tableOf(client), ...rest),
+    list: async (client, limit) => listRows(client, await find(client), limit),
     keepTriggerValues: async (client, ...rest) =>
       keepValues(client, await tableOf(client), ...rest),
     async delete(client, branches) {
@@ -194,17 +202,33 @@ const logBase64Sql = `encode(CASE
     THEN convert_to(rollback_info::text, 'UTF8')
 END, 'base64')`
 
+async function listRows(
+  client: Connection,
+  table: string | undefined,
+  limit: number,
+): Promise<readonly BranchKey[]> {
+  if (table === undefined) return []
+  const text = `SELECT xid, branch_id FROM ${table} WHERE log_status = ${statusNormal} LIMIT ${limit}`
+  const rows = await queryRows(client, text).catch((error: unknown) => {
+    // A tool that resets the schema may have dropped the table since it was found.
+    if (sqlState(error) !== '42P01') throw error
+    return []
+  })
+  return rows.map(([xid, id]) => ({ xid: xid!, branchId: BigInt(id!) }))
+}
+
 async function selectRow(
   client: Connection,
   table: string,
   { xid, branchId }: BranchKey,
+  { isLocking } = { isLocking: true },
 ): Promise<PostgresUndoRow | undefined> {
   const { rows } = await client.query({
     text:
       `SELECT context, ${logBase64Sql} AS rollback_info, log_status, ` +
       `(SELECT ${logBase64Sql} FROM ${table} WHERE xid = $2 ` +
       `AND context = '${triggerValuesContext}' LIMIT 1) AS trigger_values ` +
-      `FROM ${table} WHERE branch_id = $1 AND xid = $2 FOR UPDATE`,
+      `FROM ${table} WHERE branch_id = $1 AND xid = $2${isLocking ? ' FOR UPDATE' : ''}`,
     values: [String(branchId), xid],
   })
   const row = rows[0] as

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { messageOf, processLogger } from '@settee/kit'
 import { openTestDatabase } from '../../test/support/sqlite/database.ts'
 
 const schema = 'CREATE TABLE parent (id INTEGER PRIMARY KEY, code TEXT)'
@@ -25,13 +24,14 @@ test('an index and a foreign key that are created later get their locks', async 
   await assert.rejects(migration, conflict)
 })
 
-test('a write outside to a child without a primary key is reported as unchecked', async (t) => {
-  const warnings: string[] = []
-  const log = { ...processLogger, warn: (text: unknown) => void warnings.push(messageOf(text)) }
+test('a write outside to a child without a primary key waits for the creator of a parent', async (t) => {
   const tables = `${schema}; CREATE TABLE child (a INT REFERENCES parent); CREATE TABLE note (a INT)`
-  const { pool } = openTestDatabase(t, tables, { ...options, log })
-  await pool.query('INSERT INTO note VALUES (NULL)')
+  const { pool, coordinator } = openTestDatabase(t, tables, options)
   await pool.query('INSERT INTO child VALUES (NULL)')
-  assert.equal(warnings.length, 1)
-  assert.match(warnings[0]!, /"child"/)
+  await coordinator.run(() => pool.query('INSERT INTO parent (id) VALUES (77)'))
+  await pool.query('INSERT INTO note VALUES (NULL)')
+  await assert.rejects(
+    pool.query('INSERT INTO child VALUES (77)'),
+    /"child" is part of a foreign key/,
+  )
 })

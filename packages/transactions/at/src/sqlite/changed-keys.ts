@@ -2,10 +2,11 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { ConstraintLocks, type KeyValue } from '../constraint-locks.ts'
 import type { LockableRecords } from '../lock-keys.ts'
+import type { LoggedConstraint } from '../open-branches.ts'
 import type { ChangeRecord, RowChange, TableChanges } from './changeset.ts'
 import { prepareExactArrays } from './exact-statements.ts'
 import { createKeyReader, type KeyReader } from './key-reader.ts'
-import { isSameValue, toLockText, type SqliteValue } from './sqlite-value.ts'
+import { fromUndoValue, isSameValue, toLockText, type SqliteValue } from './sqlite-value.ts'
 import { foldCase, readConstraints, type TableConstraint } from './table-constraints.ts'
 import { quoteName, type TableSchema } from './table-schema.ts'
 
@@ -31,6 +32,20 @@ export function findConstraintLocks(
 /** Whether a table takes part in a foreign key, but changesets omit it for lack of a primary key. */
 export function hasUnrecordedReferences(database: DatabaseSync, table: TableSchema): boolean {
   return table.keyColumns.length === 0 && keysOf(database, table).hasReferences
+}
+
+/** How the table's constraint locks are derived from an undo log. */
+export function describeLoggedKeys(database: DatabaseSync, table: TableSchema): LoggedConstraint[] {
+  return readConstraints(database, table).map((key) => {
+    const positions = key.parts.map(({ position }) => position)
+    const isExact = key.condition === undefined && !positions.includes(undefined)
+    return {
+      method: lockMethods[key.kind],
+      key: key.name,
+      columns: (isExact ? positions : key.inputs).map((i) => table.columns[i!]!),
+      keyValueOf: isExact ? (values) => toKeyValue(key, values.map(fromUndoValue)) : undefined,
+    }
+  })
 }
 
 function keysOf(database: DatabaseSync, table: TableSchema): TableKeys {

@@ -17,17 +17,19 @@ import {
   type LocalCompletion,
 } from '../branch.ts'
 import { lockKeysOf, type LockableRecords } from '../lock-keys.ts'
-import { findHeldRows, isSetteeTable } from '../outside-writes.ts'
+import type { OutsideLocks } from '../outside-locks.ts'
+import { isSetteeTable, tablesNamedIn } from '../outside-writes.ts'
 import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
 import { findConstraintLocks, hasUnrecordedReferences } from './changed-keys.ts'
 import { decodeChangeset, type TableChanges } from './changeset.ts'
 import type { Connection } from './connection.ts'
 import type { CompiledStatement, QueryResult } from './statement-cache.ts'
-import { quoteName, readTableSchema, type TableSchema } from './table-schema.ts'
+import { quoteName, readForeignKeys, readTableSchema, type TableSchema } from './table-schema.ts'
 import { buildUndoStatements, lockedRows } from './undo-images.ts'
 
 export interface TransactionPorts extends BranchEnvironment {
   readonly connection: Connection
+  readonly outsideLocks: OutsideLocks<Connection>
 }
 
 export class LocalTransaction {
@@ -39,6 +41,8 @@ export class LocalTransaction {
   #endError: Error | undefined
   #conflict: Conflict | undefined
   #hasChangedSchema = false
+  /** The tables that it has written outside of global transactions. */
+  readonly #writtenTables = new Set<string>()
 
   /** Begins a transaction; the caller holds the lease of the connection. */
   static async begin(ports: TransactionPorts, xid: string | undefined): Promise<LocalTransaction> {
@@ -67,8 +71,7 @@ export class LocalTransaction {
   run(statement: CompiledStatement, values: readonly unknown[]): QueryResult {
     this.#checkOpen()
     if (this.xid !== undefined) this.#checkUndoable(statement)
-    else if (this.#session === undefined) recordOutsideWrites(this.#ports, statement)
-    else if (statement.effect === 'write') this.#warnOfUnrecordedTables(statement)
+    else for (const name of statement.writtenTables) this.#writtenTables.add(name)
     if (statement.effect !== 'other') return statement.run(values)
     try {
       return statement.run(values)
@@ -109,12 +112,10 @@ export class LocalTransaction {
     throw failByConflict(this.#ports, outcome.conflict)
   }
 
-  /**
-   * Commits outside of global transactions. With `respectGlobalLocks` it fails if a row is held.
-   */
+  /** Commits outside of global transactions. It fails if a row is held. */
   async #commitOutside(): Promise<void> {
     if (this.#session !== undefined) {
-      const conflict = await findHeldRows(this.#ports, this.#changedRows(this.#session))
+      const conflict = await this.#findConflict(this.#session)
       this.#conflict = conflict
       if (conflict !== undefined) throw failByConflict(this.#ports, conflict)
       this.#checkOpen()
@@ -123,15 +124,41 @@ export class LocalTransaction {
     this.#commitLocally()
   }
 
-  #changedRows(session: Session): LockableRecords[] {
+  async #findConflict(session: Session): Promise<Conflict | undefined> {
+    const { connection, outsideLocks } = this.#ports
+    const rows = this.#changedRows(session)
+    const unrecorded = [...this.#writtenTables].filter((name) => {
+      if (rows === undefined) return true
+      const table = this.#schemaOf(name)
+      return table !== undefined && hasUnrecordedReferences(connection.database, table)
+    })
+    const conflict = await outsideLocks.findHeld(connection, rows ?? [])
+    if (conflict !== undefined || unrecorded.length === 0) return conflict
+    return outsideLocks.findAffected(connection, () => {
+      const keys = readForeignKeys(connection.database, new Set(unrecorded))
+      const related = Array.from(keys, ({ parent, child }) => `${parent} ${child}`)
+      return {
+        reach: {
+          changes: tablesNamedIn(unrecorded.join(' ')).changes,
+          isRelated: tablesNamedIn(related.join(' ')).isRelated,
+        },
+        reason:
+          rows === undefined
+            ? 'its transaction also changes the schema'
+            : `table "${unrecorded[0]}" is part of a foreign key, but has no primary key`,
+      }
+    })
+  }
+
+  /** Undefined if SQLite cannot report the changes. */
+  #changedRows(session: Session): LockableRecords[] | undefined {
     try {
       const changes = decodeChangeset(session.changeset())
       return this.#locksOf(changes.filter(({ tableName }) => !isSetteeTable(tableName)))
     } catch (error) {
       // SQLite cannot report changes to a table that was altered or dropped afterwards.
       if (!this.#hasChangedSchema) throw error
-      this.#ports.outsideWrites.warnUnchecked('its transaction also changes the schema')
-      return []
+      return undefined
     } finally {
       session.close()
     }
@@ -149,17 +176,6 @@ export class LocalTransaction {
     return this.#hasChangedSchema
       ? readTableSchema(connection.database, name)
       : connection.tableSchema(name)
-  }
-
-  #warnOfUnrecordedTables({ writtenTables }: CompiledStatement): void {
-    const { connection, outsideWrites } = this.#ports
-    for (const name of writtenTables) {
-      const table = this.#schemaOf(name)
-      if (table !== undefined && hasUnrecordedReferences(connection.database, table))
-        outsideWrites.warnUnchecked(
-          `table "${name}" is part of a foreign key, but has no primary key`,
-        )
-    }
   }
 
   #createCompletion(): LocalCompletion<void> {
@@ -243,15 +259,6 @@ export class LocalTransaction {
         `limit is ${maxUndoLength}; change less at a time, or raise maxUndoLength`,
     )
   }
-}
-
-/** Notes the tables that a statement writes outside of global transactions. */
-export function recordOutsideWrites(
-  { outsideWrites }: TransactionPorts,
-  statement: CompiledStatement,
-): void {
-  if (statement.effect !== 'write') return
-  for (const name of statement.writtenTables) outsideWrites.noteWrite(name, 'outside')
 }
 
 /**

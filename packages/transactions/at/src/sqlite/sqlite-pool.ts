@@ -8,8 +8,8 @@
  * Inside a global transaction every local transaction becomes a branch. When another global
  * transaction holds one of its rows, the local transaction is rolled back first, because the holder
  * may need the writer for its own rollback. Then the pool waits until the rows are free and runs
- * the statement, or the whole function of {@link SqlitePool.transaction}, again. With
- * `respectGlobalLocks` it does the same outside of global transactions.
+ * the statement, or the whole function of {@link SqlitePool.transaction}, again. It does the
+ * same outside of global transactions.
  */
 import {
   trackStatement,
@@ -23,7 +23,7 @@ import { txError } from '@settee/tx/internal/resource'
 import { retryOnConflict } from '../global-lock.ts'
 import { describeLockKeys } from '../lock-keys.ts'
 import { checkOpen, pause } from './connection.ts'
-import { recordOutsideWrites, type LocalTransaction } from './local-transaction.ts'
+import type { LocalTransaction } from './local-transaction.ts'
 import {
   acquireWriter,
   checkSameXid,
@@ -40,8 +40,8 @@ export interface SqlitePool extends SqliteQueries {
   /** Returns a client for an explicit transaction: BEGIN, statements, COMMIT, then release. */
   connect(): Promise<SqliteClient>
   /**
-   * Runs `run` in a transaction: commits when it resolves, rolls back when it rejects. In a global
-   * transaction, or with `respectGlobalLocks`, `run` may be called several times, so it must have
+   * Runs `run` in a transaction: commits when it resolves, rolls back when it rejects. If a global
+   * transaction holds one of its rows, `run` is called again after the wait, so it must have
    * no effects outside this database. It must send all its queries through `client`.
    */
   transaction<Result>(run: (client: SqliteQueries) => Promise<Result>): Promise<Result>
@@ -60,10 +60,8 @@ export function createSqlitePool(ports: PoolPorts, end: () => Promise<void>): Sq
       case 'read':
         return reader?.run(statement, values) ?? runUntracked(ports, statement, values)
       case 'write':
-        if (xid === undefined && !ports.outsideWrites.isChecked) {
-          recordOutsideWrites(ports, statement)
+        if (xid === undefined && !ports.outsideWrites.isChecked)
           return runUntracked(ports, statement, values)
-        }
         // Compiles again now that the schema is locked. If it is unchanged, this is a cache hit.
         return runWithRetry(ports, xid, async (local) =>
           local.run(compileFor(ports, text, xid), values),

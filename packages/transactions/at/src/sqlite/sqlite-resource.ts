@@ -15,6 +15,7 @@ import { txError } from '@settee/tx/internal/resource'
 import { BranchStatus, BranchType } from '@settee/tx/internal/resource'
 import type { DatabaseResource, Resource } from '@settee/tx/internal/resource'
 import type { BranchEnvironment } from '../branch.ts'
+import { OutsideLocks } from '../outside-locks.ts'
 import { atOption, branchEnvironmentOf, type AtOptions } from '../resource.ts'
 import { describeChanges, sendDirtyReport, type DirtyReport } from '../dirty-report.ts'
 import { createUndoDeletion, maxDeletionBatch, type UndoDeletion } from '../undo-deletion.ts'
@@ -24,6 +25,7 @@ import { openReadConnection } from './read-connection.ts'
 import { createSqlitePool, type SqlitePool } from './sqlite-pool.ts'
 import { readLog, undoBranch } from './undo.ts'
 import { deleteOldUndoLogs, deleteUndoLogs } from './undo-deletion.ts'
+import { createUndoSource } from './undo-source.ts'
 import { createWriterQueue, type WriterQueue } from './writer-queue.ts'
 import { watchPhaseTwo } from '../watch.ts'
 
@@ -92,6 +94,7 @@ export function createSqliteResource(options: SqliteResourceOptions): {
   const ports = {
     ...environment,
     readStamp: identity && (() => identity.stampOf(connection, connection)),
+    outsideLocks: new OutsideLocks(environment, createUndoSource(environment.limits.maxUndoLength)),
     connection,
     reader,
     queue,

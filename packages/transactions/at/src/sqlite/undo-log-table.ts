@@ -34,6 +34,8 @@ export interface UndoLogTable {
    * @throws SETTEE_TX_BAD_UNDO_LOG when it was written in a form that cannot be read.
    */
   find(branch: BranchKey): string | null | undefined
+  /** The branches that have an undo log. */
+  list(limit: number): readonly BranchKey[]
   delete(branch: BranchKey): void
   /**
    * Deletes at most `limit` rollback markers older than `beforeMs`, and returns their number. Undo
@@ -101,6 +103,7 @@ export function createUndoLogTable(database: DatabaseSync): UndoLogTable {
       const log = row['rollback_info']
       return log instanceof Uint8Array ? Buffer.from(log).toString() : String(log)
     },
+    list: (limit) => listRows(database, limit),
     delete({ xid, branchId }) {
       deleteRow.run({ $1: xid, $2: BigInt(branchId) })
     },
@@ -114,6 +117,12 @@ export function createUndoLogTable(database: DatabaseSync): UndoLogTable {
         ageMs: nowMs - Date.parse(`${String(row['log_created']).replace(' ', 'T')}Z`),
       })),
   }
+}
+
+function listRows(database: DatabaseSync, limit: number): readonly BranchKey[] {
+  const sql = `SELECT xid, branch_id FROM main.undo_log WHERE log_status = ${logStatus.normal} LIMIT ${limit}`
+  const rows = prepareExact(database, sql).all()
+  return rows.map((row) => ({ xid: String(row['xid']), branchId: row['branch_id'] as bigint }))
 }
 
 /** Formats a time in UTC, such as `2026-01-31 12:00:00.000`. Such texts sort chronologically. */

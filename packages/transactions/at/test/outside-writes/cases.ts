@@ -1,10 +1,11 @@
-/** What `respectGlobalLocks` and `retryOnLockConflict` must do on every driver. */
+/** What writes outside of global transactions and `retryOnLockConflict` must do on every driver. */
 import { retryOnLockConflict } from '@settee/at/sqlite'
 import assert from 'node:assert/strict'
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { test } from 'node:test'
 import { createMemoryJournal } from '@settee/journal/internal'
 import { messageOf, processLogger } from '@settee/kit'
+import { runWithContext } from '@settee/kit/internal'
 import { createTx, rollbackOf, type Tx } from '@settee/tx'
 import { createTxServer } from '@settee/tx/internal/server'
 
@@ -34,7 +35,7 @@ const conflict = { code: 'SETTEE_TX_LOCK_CONFLICT' }
 const addSeven = 'UPDATE account SET money = money + 7 WHERE id = 1'
 const addToOther = 'UPDATE account SET money = money + 1 WHERE id = 2'
 
-async function openBank(open: Open, settings: AtSettings) {
+export async function openBank(open: Open, settings: AtSettings) {
   const stack = new AsyncDisposableStack()
   const coordinator = createTxServer({
     port: 0,
@@ -114,19 +115,18 @@ function writesOf(dialect: Dialect): readonly (readonly [sql: string, after: str
   ]
 }
 
-const respecting = { respectGlobalLocks: true }
-
 export function testOutsideWrites(driver: string, dialect: Dialect, open: Open): void {
   testWaiting(driver, dialect, open)
   testQueue(driver, open)
   testLimits(driver, dialect, open)
+  testOutage(driver, open)
+  testUnknownRows(driver, dialect, open)
   testRetry(driver, open)
 }
 
 function testWaiting(driver: string, dialect: Dialect, open: Open): void {
   test(`${driver}: a write outside waits until the holder has rolled back`, async () => {
     await using bank = await openBank(open, {
-      ...respecting,
       ...(dialect !== 'sqlite' && { maxRows: 1 }),
     })
     for (const [sql, after] of writesOf(dialect)) {
@@ -160,7 +160,7 @@ function testWaiting(driver: string, dialect: Dialect, open: Open): void {
 
 function testQueue(driver: string, open: Open): void {
   test(`${driver}: a transaction outside keeps its place among global ones that wait`, async () => {
-    await using bank = await openBank(open, respecting)
+    await using bank = await openBank(open, {})
     await bank.reset()
     const purchase = (work: () => Promise<unknown>) =>
       bank.tx.run({ name: 'purchase', timeoutMs: 600_000 }, work)
@@ -197,7 +197,7 @@ function testQueue(driver: string, open: Open): void {
 
 function testLimits(driver: string, dialect: Dialect, open: Open): void {
   test(`${driver}: a row that stays held fails the write, and other rows are free`, async () => {
-    await using bank = await openBank(open, { ...respecting, lockWaitMs: 0 })
+    await using bank = await openBank(open, { lockWaitMs: 0 })
     await bank.reset()
     const work = async (): Promise<void> => {
       await assert.rejects(bank.run(addSeven), conflict)
@@ -212,30 +212,95 @@ function testLimits(driver: string, dialect: Dialect, open: Open): void {
     assert.equal(await bank.read(), '1:100 2:101')
   })
 
-  test(`${driver}: migrations need no coordinator, and a write without it fails`, async () => {
-    await using bank = await openBank(open, respecting)
+  test(`${driver}: migrations and seeds need neither a coordinator nor the undo table`, async () => {
+    await using bank = await openBank(open, {})
+    await bank.coordinator.stop()
     await bank.reset()
     await bank.tx.close()
+    await bank.run(addSeven)
+    if (dialect !== 'sqlite') await bank.run('DROP TABLE undo_log')
     await bank.transaction(async (run) => {
       await run('CREATE TABLE note (line VARCHAR(9))')
       await run("INSERT INTO note VALUES ('no key')")
       await run('ALTER TABLE account ADD COLUMN owner INT')
+      await run(addSeven)
     })
-    await assert.rejects(bank.run(addSeven), { code: 'SETTEE_TX_CLOSED' })
-    assert.equal(await bank.read(), '1:100 2:100')
+    assert.equal(await bank.read(), '1:114 2:100')
     assert.equal((await bank.rowsOf('SELECT * FROM note')).length, 1)
-    if (dialect === 'sqlite') return
-    for (const _ of [1, 2]) await bank.run('TRUNCATE TABLE note')
-    assert.match(bank.warnings.join('\n'), /^a statement .* without waiting .*TRUNCATE[^\n]*$/)
+    if (dialect !== 'sqlite') await bank.run('TRUNCATE TABLE note')
   })
 
-  test(`${driver}: without the option, a table written both ways gets one warning`, async () => {
-    await using bank = await openBank(open, {})
+  test(`${driver}: with respectGlobalLocks false, a write does not wait`, async () => {
+    await using bank = await openBank(open, { respectGlobalLocks: false })
     await bank.reset()
-    assert.deepEqual(bank.warnings, [])
     assert.equal(await bank.beside(() => bank.run(addSeven)), 'failed')
+  })
+}
+
+function testOutage(driver: string, open: Open): void {
+  test(`${driver}: without the coordinator, only the rows and values of open branches are held`, async () => {
+    await using bank = await openBank(open, { lockWaitMs: 0 })
+    await bank.reset()
+    await bank.run(
+      'CREATE TABLE card (id INT NOT NULL PRIMARY KEY, owner INT, code INT UNIQUE, ' +
+        'FOREIGN KEY (owner) REFERENCES account (id))',
+    )
+    await bank.run('INSERT INTO card VALUES (1, NULL, 11)')
+    const xid = await bank.tx.begin({ name: 'holder', timeoutMs: 600_000 })
+    await runWithContext({ xid }, () =>
+      bank.transaction(async (run) => {
+        await run('UPDATE account SET money = 50 WHERE id = 1')
+        await run('INSERT INTO account VALUES (3, 0)')
+        await run('DELETE FROM card WHERE id = 1')
+      }),
+    )
+    await bank.coordinator.stop()
     await bank.run(addToOther)
-    assert.match(bank.warnings.join('\n'), /^the table "account" is written both[^\n]*$/)
+    await bank.transaction(async (run) => {
+      await run(addToOther)
+      await run('INSERT INTO card VALUES (2, 2, 12)')
+    })
+    // A closed client fails at once, which spares the wait for a late answer.
+    await bank.tx.close()
+    const away = { ...conflict, message: /the coordinator cannot be reached/ }
+    await assert.rejects(bank.run(addSeven), away)
+    for (const values of ['1, NULL, 13', '3, 3, 13', '3, NULL, 11'])
+      await assert.rejects(bank.run(`INSERT INTO card VALUES (${values})`), away, values)
+    assert.equal(await bank.read(), '1:50 2:102 3:0')
+  })
+}
+
+function testUnknownRows(driver: string, dialect: Dialect, open: Open): void {
+  test(`${driver}: a write whose rows are unknown waits for the branches of its tables`, async () => {
+    await using bank = await openBank(open, {})
+    await bank.run('CREATE TABLE note (line VARCHAR(9))')
+    const emptyAccounts = () =>
+      dialect === 'sqlite'
+        ? retryOnLockConflict(() =>
+            bank.transaction(async (run) => {
+              await run('DELETE FROM account')
+              await run('ALTER TABLE account ADD COLUMN owner INT')
+            }),
+          )
+        : bank.run('TRUNCATE TABLE account')
+    await bank.reset()
+    const emptyNotes = () => bank.run(`${dialect === 'sqlite' ? 'DELETE FROM' : 'TRUNCATE'} note`)
+    assert.equal(await bank.beside(emptyNotes, { isHeldToEnd: true }), 'finished')
+    assert.equal(await bank.beside(emptyAccounts), 'finished')
+    assert.equal(await bank.read(), '')
+    if (dialect === 'sqlite') return
+    const body = dialect === 'mysql' ? addSeven : `LANGUAGE plpgsql AS 'BEGIN ${addSeven}; END'`
+    await bank.rowsOf(`CREATE PROCEDURE refund () ${body}`)
+    await bank.run('CREATE VIEW wallet AS SELECT * FROM account')
+    for (const sql of ['CALL refund()', addSeven.replace('account', 'wallet')]) {
+      await bank.reset()
+      assert.equal(await bank.beside(() => bank.run(sql)), 'finished', sql)
+      assert.equal(await bank.read(), '1:107 2:100', sql)
+    }
+    // The undo log of a committed transaction stays for a moment, and holds nothing.
+    await bank.tx.run({ name: 'purchase' }, () => bank.run(addSeven))
+    await bank.run('CALL refund()')
+    assert.equal(await bank.read(), '1:121 2:100')
   })
 }
 

@@ -1,10 +1,12 @@
 import { at, mysqlUndoLogDdl } from '@settee/at/mysql'
-import { after, before } from 'node:test'
+import assert from 'node:assert/strict'
+import { Readable } from 'node:stream'
+import { after, before, test } from 'node:test'
 import { uniqueDatabaseName } from '@settee/databases/shared'
 import mariadb from 'mariadb'
-import { createPool } from 'mysql2/promise'
+import { createPool, type Pool } from 'mysql2/promise'
 import { shareTestMysql, type TestMysql } from '@settee/test-support/mysql'
-import { byHand, testOutsideWrites } from './cases.ts'
+import { byHand, openBank, testOutsideWrites, type Open } from './cases.ts'
 
 let server: TestMysql
 
@@ -20,8 +22,10 @@ async function createDatabase() {
   return { host, port, user, password, database }
 }
 
-testOutsideWrites('mysql2', 'mysql', async (tx, settings) => {
-  const pool = at(tx, createPool(await createDatabase()), settings)
+let lastPool: Pool
+
+const openMysql2: Open = async (tx, settings) => {
+  const pool = (lastPool = at(tx, createPool(await createDatabase()), settings))
   await pool.query(mysqlUndoLogDdl())
   return {
     run: (sql) => pool.execute(sql),
@@ -29,6 +33,31 @@ testOutsideWrites('mysql2', 'mysql', async (tx, settings) => {
     rowsOf: async (sql) => (await pool.query(sql))[0] as object[],
     close: () => pool.end(),
   }
+}
+
+testOutsideWrites('mysql2', 'mysql', openMysql2)
+
+test('mysql2: a prepared statement that has waited runs again with its parameters', async () => {
+  await using bank = await openBank(openMysql2, {})
+  const upsert = 'INSERT INTO account VALUES (?, ?) ON DUPLICATE KEY UPDATE money = money + ?'
+  const execute = () => lastPool.execute(upsert, [1, 0, 7])
+  for (const work of [execute, () => bank.tx.run({ name: 'waiter' }, execute)]) {
+    await bank.reset()
+    assert.equal(await bank.beside(work), 'finished')
+    assert.equal(await bank.read(), '1:107 2:100')
+  }
+})
+
+test('mysql2: LOAD DATA LOCAL waits for the branches of its table', async () => {
+  await using bank = await openBank(openMysql2, {})
+  await bank.reset()
+  const sql = "LOAD DATA LOCAL INFILE 'accounts' REPLACE INTO TABLE account"
+  const load = () => lastPool.query({ sql, infileStreamFactory: () => Readable.from(['1\t7\n']) })
+  const [{ isOn }] = await bank.rowsOf('SELECT @@local_infile AS isOn')
+  // MySQL has it turned off, and then reports that itself after the wait.
+  const disabled = () => assert.rejects(load(), { code: 'ER_CLIENT_LOCAL_FILES_DISABLED' })
+  assert.equal(await bank.beside(isOn ? load : disabled), 'finished')
+  assert.equal(await bank.read(), isOn ? '1:7 2:100' : '1:100 2:100')
 })
 
 testOutsideWrites('mariadb', 'mysql', async (tx, settings) => {

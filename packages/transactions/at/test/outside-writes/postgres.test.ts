@@ -21,7 +21,7 @@ function login(): { host: string; port: number; user: string; password: string; 
 }
 
 async function emptied(opened: Opened): Promise<Opened> {
-  await opened.run(`DROP TABLE IF EXISTS account, note, undo_log; ${postgresUndoLogDdl()}`)
+  await opened.run(`DROP SCHEMA public CASCADE; CREATE SCHEMA public; ${postgresUndoLogDdl()}`)
   return opened
 }
 

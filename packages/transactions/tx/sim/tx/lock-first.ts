@@ -28,7 +28,7 @@ export async function postLockFirst(
   posting: Posting,
 ): Promise<boolean> {
   const { lockFirst, port, database } = place
-  const environment = { port, resourceId: database.name, outsideWrites: { noteWrite() {} } }
+  const environment = { port, resourceId: database.name }
   const markerOf = (branchId: number | bigint): UndoRow => {
     return { kind: 'undo', xid, branchId: Number(branchId), changes: [], isRollbackMarker: true }
   }
@@ -36,7 +36,6 @@ export async function postLockFirst(
     const result = await lockFirst.run(environment as unknown as Parameters<LockFirst['run']>[0], {
       xid,
       plan: {},
-      tableName: 'account',
       lockKeys: `account:${posting.account}`,
       statement: 'UPDATE account',
       run: ({ branchId }) => send(place, markerOf(branchId), posting),

@@ -93,7 +93,6 @@ export class KeyedUpdates {
     const isWritten = await lockFirst!.run(environment, {
       xid: context.xid,
       plan,
-      tableName: table.name,
       lockKeys: lockKeysOf([row]),
       statement: describeStatements([{ sqlType: 'UPDATE', tableName: table.name }]),
       run: (branch) => this.#write(context, update, branch, { row, version }),

@@ -27,9 +27,9 @@ export async function runCaptured(recording: Recording, run: () => Promise<Run>)
     try {
       tables.set(count.oid, await capturedTable(recording, count))
     } catch (error) {
-      // Other statements outside of global transactions run again without the check. A COPY cannot.
+      // Other statements outside of global transactions run again, and are checked by table. A COPY cannot.
       if (!recording.isOutside || !recording.send || !isRefusal(error)) throw error
-      environment.outsideWrites.warnUnchecked(error)
+      recording.onUnknownRows?.(error)
     }
   }
   const { changes, role } = await takeChanges(recording, ownRun.writes![0]!)

@@ -43,6 +43,17 @@ export class TableCache {
     return table
   }
 
+  /**
+   * The table that an undo log names. An unqualified name is looked up in `public` first, and then
+   * through the search_path, because a Java client may have meant its current schema.
+   */
+  async byLoggedName(client: Connection, name: string): Promise<Table | undefined> {
+    const isUnqualified = /^("([^"]|"")+"|[^".]+)$/.test(name)
+    const inPublic = isUnqualified ? await this.byName(client, `public.${name}`) : undefined
+    const table = inPublic ?? (await this.byName(client, name))
+    return table?.root?.primaryKey.length ? table.root : table
+  }
+
   /** @param fingerprint the table's current fingerprint, if the caller has read it. */
   async byOid(client: Connection, oid: number, fingerprint?: string): Promise<Table> {
     const cachedTable = this.#getCached(oid)

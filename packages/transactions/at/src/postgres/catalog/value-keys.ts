@@ -1,5 +1,7 @@
 /** Derives from a table's constraints which values get global locks (../../constraint-locks.ts). */
 import { quoteIdentifier } from '@settee/drivers/internal/postgres'
+import type { KeyValue } from '../../constraint-locks.ts'
+import type { RawRow } from '../internal-query.ts'
 import type { CatalogEntry, ColumnEntry, ForeignKeyEntry, IndexEntry } from './catalog-query.ts'
 import { readSource } from './routine-source.ts'
 import { columnIndexes, type Column, type KeyPart, type ValueKey } from './table.ts'
@@ -39,6 +41,28 @@ export function keyText(column: Pick<Column, 'typeName' | 'isLoose'>, text: stri
     default:
       return text
   }
+}
+
+/** The method of `ConstraintLocks` for each kind of key. */
+export const lockMethods = {
+  unique: 'changeUniqueValue',
+  parent: 'changeParentKey',
+  reference: 'changeReference',
+} as const
+
+export function needsServer({ parts, predicate }: ValueKey): boolean {
+  return predicate !== undefined || parts.some(({ source }) => typeof source === 'string')
+}
+
+/** @param texts the parts as an undo log has them; undefined if the key does not apply to the row. */
+export function toKeyValue(
+  { parts, areNullsEqual }: ValueKey,
+  texts: RawRow | undefined,
+): KeyValue {
+  if (texts === undefined || (!areNullsEqual && texts.includes(null))) return undefined
+  return parts.map(({ typeName }, i) =>
+    typeName === undefined ? '' : keyText({ typeName, isLoose: true }, texts[i] ?? ''),
+  )
 }
 
 export function typeNameOf({ typeKind, typeName }: ColumnEntry): string {

@@ -70,7 +70,6 @@ export async function runLockFirst(
   return environment.lockFirst!.run(environment, {
     xid,
     plan,
-    tableName: table.name,
     lockKeys: lockKeyOf(table.name, key),
     statement: statement.description,
     async run(branch) {

@@ -71,13 +71,13 @@ function mayHaveRaced({ touched }: Run, { rootOid }: WriteCount): boolean {
   return touched.some(({ table, target }) => table.oid === rootOid && target?.image === 'touched')
 }
 
-function reportUnrecorded({ environment, isOutside }: Recording, { name }: WriteCount): void {
+function reportUnrecorded({ isOutside, onUnknownRows }: Recording, { name }: WriteCount): void {
   const error = refuseUnrecorded(name, {
     reason: 'a trigger, function or cascade has changed rows that AT mode cannot see',
     remedy: captureRemedy,
   })
   if (isOutside !== true) throw error
-  environment.outsideWrites.warnUnchecked(error)
+  onUnknownRows?.(error)
 }
 
 /** @param cascadedUpdates by table, how often cascades may have updated the recorded rows. */

@@ -11,6 +11,8 @@ export interface Recording {
    * that it must wait for, so it need not be undoable.
    */
   readonly isOutside?: boolean
+  /** Called if such a write has changed rows that cannot be found. */
+  readonly onUnknownRows?: ((reason: unknown) => void) | undefined
   /** Runs a COPY whose data the driver streams. It can be called only once. */
   readonly send?: (() => Promise<void>) | undefined
 }

@@ -3,7 +3,7 @@ import type { Connection } from '@settee/drivers/internal/postgres'
 import { ConstraintLocks, type KeyValue } from '../../constraint-locks.ts'
 import type { LockableRecords } from '../../lock-keys.ts'
 import type { Table, ValueKey } from '../catalog/table.ts'
-import { keyText } from '../catalog/value-keys.ts'
+import { lockMethods, needsServer, toKeyValue } from '../catalog/value-keys.ts'
 import { toUndoValue } from '../column-values.ts'
 import { queryRows, type RawRow } from '../internal-query.ts'
 import { castsSql, namesSql, pick, unnestSql } from '../matching-rows.ts'
@@ -12,12 +12,6 @@ import { differsAt, statesOf, type TouchedTable } from './touched.ts'
 export function hasConstraintLocks({ table }: TouchedTable): boolean {
   return table.valueKeys.length > 0 || table.primaryKey.length === 0
 }
-
-const methods = {
-  unique: 'changeUniqueValue',
-  parent: 'changeParentKey',
-  reference: 'changeReference',
-} as const
 
 /** It takes a round trip only for a changed value with an expression, predicate or collation. */
 export async function constraintLocksOf(
@@ -33,9 +27,10 @@ export async function constraintLocksOf(
         ? await evaluate(client, table, key, statesOf(changedRows))
         : undefined
       const valueOf = (row: RawRow | undefined): KeyValue =>
-        row && toKeyValue(key, evaluated ? evaluated.get(row) : readParts(key, row))
+        row &&
+        toKeyValue(key, toUndoTexts(key, evaluated ? evaluated.get(row) : readParts(key, row)))
       for (const { before, after } of changedRows) {
-        locks[methods[key.kind]](key.name, valueOf(before), valueOf(after))
+        locks[lockMethods[key.kind]](key.name, valueOf(before), valueOf(after))
       }
     }
     if (table.primaryKey.length > 0) continue
@@ -46,8 +41,11 @@ export async function constraintLocksOf(
   return locks.records
 }
 
-function needsServer({ parts, predicate }: ValueKey): boolean {
-  return predicate !== undefined || parts.some(({ source }) => typeof source === 'string')
+function toUndoTexts({ parts }: ValueKey, texts: RawRow | undefined): RawRow | undefined {
+  return texts?.map((text, i) => {
+    const { typeName } = parts[i]!
+    return typeName === undefined ? text : (toUndoValue(typeName, text)?.text ?? null)
+  })
 }
 
 function readParts({ parts }: ValueKey, row: RawRow): RawRow {
@@ -79,13 +77,4 @@ async function evaluate(
     `${cells.join(', ')} FROM ${source}) AS t WHERE (${key.predicate ?? 'true'}) IS TRUE`
   const results = await queryRows(client, text, parameters)
   return new Map(results.map(([n, ...values]) => [rows[Number(n) - 1]!, values]))
-}
-
-function toKeyValue({ parts, areNullsEqual }: ValueKey, texts: RawRow | undefined): KeyValue {
-  if (texts === undefined || (!areNullsEqual && texts.includes(null))) return undefined
-  return parts.map(({ typeName }, i) =>
-    typeName === undefined
-      ? ''
-      : keyText({ typeName, isLoose: true }, toUndoValue(typeName, texts[i]!)?.text ?? ''),
-  )
 }

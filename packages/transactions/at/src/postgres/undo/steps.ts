@@ -1,6 +1,6 @@
 /** Reads the records of an undo log as steps: sets of rows that are restored together. */
 import type { Row, StatementUndoLog } from '../../undo/undo-log.ts'
-import { columnIndexes, keyIndexes, type Table } from '../catalog/table.ts'
+import { columnIndexes, keyIndexes } from '../catalog/table.ts'
 import { fingerprintSql } from '../catalog/table-version.ts'
 import { toSqlText } from '../column-values.ts'
 import { queryRows } from '../internal-query.ts'
@@ -66,7 +66,7 @@ async function readRecord(
 ): Promise<readonly RowChange[] | undefined> {
   const images = [...record.beforeImage.rows, ...record.afterImage.rows]
   if (images.length === 0) return []
-  const table = await findTable(undo, record.tableName)
+  const table = await undo.environment.tables.byLoggedName(undo.client, record.tableName)
   if (table === undefined) return undefined
   const { fields } = images[0]!
   const names = fields.map(({ name }) => name)
@@ -100,18 +100,6 @@ function pairImages(
     const match = extension === undefined ? byId.get(rowIdOf(base, before)) : undefined
     return { ...base, before, after: match ?? afterRows[i] }
   })
-}
-
-/**
- * Looks an unqualified name up in `public` first, and then through the search_path, because a Java
- * client may have meant its current schema.
- */
-async function findTable({ environment, client }: Undo, name: string): Promise<Table | undefined> {
-  const { tables } = environment
-  const isUnqualified = /^("([^"]|"")+"|[^".]+)$/.test(name)
-  const inPublic = isUnqualified ? await tables.byName(client, `public.${name}`) : undefined
-  const table = inPublic ?? (await tables.byName(client, name))
-  return table?.root?.primaryKey.length ? table.root : table
 }
 
 /** One step with the net change of all steps. It skips the states that deferred constraints allowed. */

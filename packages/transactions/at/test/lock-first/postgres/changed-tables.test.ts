@@ -76,7 +76,8 @@ describe('lock first on a PostgreSQL table that has changed', () => {
       test(`${driver}: ${name} gives the same rows as plain SQL, and is undone`, async (t) => {
         const f = await open(t, { driver, schema })
         await prepare(f, text, before)
-        await f.query(change)
+        // Another process changes the table, so that the cached metadata is outdated.
+        await (/^SE(?:T|LECT)/.test(change) ? f : f.plain).query(change)
         const earlier = await dump(f)
         await f.plain.query(`BEGIN; ${change.startsWith('SET') ? change : ''}`)
         await f.plain.query(text, [after, 1])

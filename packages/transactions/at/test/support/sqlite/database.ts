@@ -39,6 +39,8 @@ export function openTestDatabase(
   const { pool, resource } = createSqliteResource({
     database,
     port: coordinator,
+    // Most tests write outside of global transactions to make rows dirty.
+    respectGlobalLocks: false,
     ...(path === ':memory:' ? { resourceId: 'jdbc:sqlite:test' } : {}),
     ...rest,
   })
