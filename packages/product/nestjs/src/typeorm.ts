@@ -25,6 +25,8 @@ export interface TypeOrmAsyncOptions<Options, Provider = never> {
 export interface AtTypeOrmOptions {
   /** Whether writes outside a global transaction wait for global row locks. Default true. */
   readonly respectGlobalLocks?: boolean
+  /** Tables that stay outside of global transactions, such as a job queue. Default none. */
+  readonly outsideTables?: readonly string[]
   readonly [option: string]: unknown
 }
 

@@ -22,6 +22,7 @@ import type { Long } from '@settee/wire/internal'
 import { readBackoff, reportFailed, type LockEnvironment } from './global-lock.ts'
 import type { LockFirst } from './lock-first.ts'
 import { lockKeysOf, type LockableRecords } from './lock-keys.ts'
+import type { OutsideTables } from './outside-tables.ts'
 import type { OutsideWriteMonitor } from './outside-writes.ts'
 import { noteCommit } from './retry-on-lock-conflict.ts'
 import { describeStatements } from './statement-text.ts'
@@ -46,6 +47,7 @@ export interface BranchEnvironment extends LockEnvironment {
   /** The Java package prefix of the Seata clients that may read the undo logs. */
   readonly undoNamespace: SeataNamespace
   readonly outsideWrites: OutsideWriteMonitor
+  readonly outsideTables: OutsideTables
   readonly lockFirst?: LockFirst | undefined
   /** Identifies the database of one connection. Only that connection's environment has it. */
   readonly readStamp?: (() => string | Promise<string>) | undefined

@@ -72,6 +72,10 @@ export class ConstraintLocks {
   }
 }
 
+export function isOfForeignKey({ tableName }: LockableRecords): boolean {
+  return /\[(?:created|referenced) value\]$/.test(tableName)
+}
+
 /** Unique values are often addresses or tokens, which the coordinator must not store or show. */
 function digestOf(value: KeyValue): string | undefined {
   return value && hash('sha256', JSON.stringify(value), 'base64url').slice(0, 12)

@@ -20,6 +20,12 @@ export interface OutsideOptions {
    * set it only if the two kinds of writes never share a row.
    */
   readonly respectGlobalLocks?: boolean
+  /**
+   * Tables that stay outside of global transactions, such as a framework's job queue or sessions,
+   * as `table` or `schema.table`. A rollback does not undo their writes, and they have no global
+   * locks. Give every process that writes them the same list. Default none.
+   */
+  readonly outsideTables?: readonly string[]
   readonly log?: Logger
 }
 

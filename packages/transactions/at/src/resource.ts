@@ -28,6 +28,7 @@ import {
 import type { BranchEnvironment } from './branch.ts'
 import type { DirtyReport } from './dirty-report.ts'
 import { createLockFirst } from './lock-first.ts'
+import { checkOutsideTables, OutsideTables } from './outside-tables.ts'
 import { OutsideWriteMonitor, type OutsideOptions } from './outside-writes.ts'
 import type { SeataNamespace } from './undo/jackson-codec.ts'
 import { loadUndo } from './load-undo.ts'
@@ -85,6 +86,7 @@ export interface AtOptions extends OutsideOptions {
 export const atOptionNames: OptionNames<Omit<AtOptions, keyof ResourceHost>> = {
   resourceId: true,
   respectGlobalLocks: true,
+  outsideTables: true,
   undoNamespace: true,
   lockWaitMs: true,
   lockWaitWithRowLocksMs: true,
@@ -102,16 +104,15 @@ export const atOptionNames: OptionNames<Omit<AtOptions, keyof ResourceHost>> = {
  * Checks the names and the switches at once, although a driver module uses them only when it connects.
  * @throws SETTEE_TX_BAD_OPTION.
  */
-export function checkAtOptions<Options extends Pick<AtOptions, 'lockFirst' | 'preparedStatements'>>(
-  caller: string,
-  options: Options,
-  names: OptionNames<NoInfer<Options>>,
-): void {
+export function checkAtOptions<
+  Options extends Pick<AtOptions, 'lockFirst' | 'preparedStatements' | 'outsideTables'>,
+>(caller: string, options: Options, names: OptionNames<NoInfer<Options>>): void {
   checkOptionNames(caller, options, names, badOption)
   const { lockFirst = true } = options
   if (typeof lockFirst !== 'boolean')
     throw badOption(`lockFirst must be true or false, but has the type ${typeof lockFirst}`)
   preparedStatementsOf(options)
+  checkOutsideTables(options)
 }
 
 /** Validates a numeric option of `at`; throws SETTEE_TX_BAD_OPTION. */
@@ -164,6 +165,7 @@ export function branchEnvironmentOf(
     port: options.port,
     holdLocks: options.holdLocks,
     outsideWrites,
+    outsideTables: new OutsideTables(options, system),
     lockFirst: createLockFirst(options, options.clock ?? systemClock),
     undoNamespace: options.undoNamespace ?? 'org.apache.seata',
     limits: {

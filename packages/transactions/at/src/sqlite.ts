@@ -31,6 +31,7 @@ export type SqliteAtOptions = Omit<SqliteResourceOptions, 'database' | keyof Res
 const optionNames: OptionNames<SqliteAtOptions> = {
   resourceId: true,
   respectGlobalLocks: true,
+  outsideTables: true,
   lockWaitMs: true,
   maxUndoLength: true,
   queueWaitMs: true,

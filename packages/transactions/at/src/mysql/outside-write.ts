@@ -33,6 +33,7 @@ import type { Execution } from './execution.ts'
 import type { AtEnvironment } from './environment.ts'
 import { imageColumns, imageOf } from './images.ts'
 import { invalidateTables, rollBack } from './local-branch.ts'
+import { isOutsideTable, concernsInsideRows } from './outside-change.ts'
 import type { ChangePlan, InsertPlan, NamedTableUse, Plan } from './plan.ts'
 import { prepareChange } from './prepare-change.ts'
 import { buildRecords } from './record-change.ts'
@@ -127,7 +128,8 @@ export class OutsideWrite {
    * rows.
    */
   async #checksOf(plan: Plan): Promise<Checks> {
-    const { lookAhead, routines, tables: cache, undoTable } = this.#environment
+    const environment = this.#environment
+    const { lookAhead, routines, tables: cache, undoTable } = environment
     const tables: (readonly [NamedTableUse, Table])[] = []
     if (!isChangePlan(plan) || lookAhead === undefined) return { tables }
     if (!(await undoTable.exists(this.#session))) return { tables }
@@ -136,6 +138,8 @@ export class OutsideWrite {
       if (isSetteeTable(use.name)) continue
       const table = await cache.byName(this.#session, use.name, use.schema)
       if (table === undefined) continue
+      if (isOutsideTable(environment, table) && !concernsInsideRows(environment, plan, table))
+        continue
       if (plan.kind !== 'LOCK' && concernsUnseenRows(table)) unseen.push(table)
       if (!mayHaveLocks(table)) continue
       if (plan.kind !== 'INSERT' || !generatesAllKeys(plan, table)) tables.push([use, table])

@@ -1,6 +1,7 @@
 /** Checks whether a statement's changes can be undone, before the statement runs. */
 import { refuse } from '@settee/drivers/internal'
 import { inQuotes } from '../in-quotes.ts'
+import { checkForeignKeys, refuseReference, foreignKeyLocksOf } from '../outside-tables.ts'
 import {
   deleteTargets,
   runDelete,
@@ -11,6 +12,7 @@ import {
 import type { Change, Execution } from './execution.ts'
 import { effectsOf, runInsert } from './insert-rows.ts'
 import { runLock } from './lock-rows.ts'
+import { isOutsideTable, concernsInsideRows } from './outside-change.ts'
 import type { ChangePlan, InsertPlan, NamedTableUse, UpdatePlan } from './plan.ts'
 import { refusalOfEffect, type Effect } from './row-effects.ts'
 import { keyColumnOf, refuseNewKey } from './same-key.ts'
@@ -40,6 +42,44 @@ export async function prepareChange(
     const table = await environment.tables.byName(session, use.name, use.schema)
     if (table !== undefined) tables.push([use, table])
   }
+  if (!environment.outsideTables.isEmpty && !execution.isOutside) {
+    await environment.outsideTables.reportMissing(
+      async (name, schema) =>
+        (await environment.tables.byName(session, name, schema)) !== undefined,
+    )
+    if (tables.length > 0 && tables.every(([, table]) => isOutsideTable(environment, table)))
+      return prepareOutsideChange(execution, plan, tables)
+  }
+  return prepareOnTables(execution, plan, tables)
+}
+
+/** For a statement that concerns only tables of the option `outsideTables`. */
+function prepareOutsideChange(
+  execution: Execution,
+  plan: ChangePlan,
+  tables: Tables,
+): PreparedChange {
+  const { environment, session, earlierRecords = [] } = execution
+  const [, table] = tables.find(([, one]) => concernsInsideRows(environment, plan, one)) ?? []
+  if (table === undefined) return () => execution.run(plan.text).then(() => ({ undo: [] }))
+  if (table.refusal !== undefined) {
+    const cause = `its foreign keys cannot be checked (${table.refusal.reason})`
+    throw refuseReference(table.name, cause)
+  }
+  const change = prepareOnTables({ ...execution, isOutside: true }, plan, tables)
+  const locksOf = (records: Change['undo']) => records.flatMap(({ locks }) => locks ?? [])
+  return async () => {
+    // They include the locks of the rows that it has changed by a cascade.
+    const locks = locksOf((await change()).undo)
+    const references = foreignKeyLocksOf(locks)
+    const localLocks = [...locksOf(earlierRecords), ...locks]
+    const check = { session, tableName: table.name, references, localLocks }
+    const conflict = await checkForeignKeys(environment, check)
+    return { undo: [], locked: conflict === undefined ? [] : references }
+  }
+}
+
+function prepareOnTables(execution: Execution, plan: ChangePlan, tables: Tables): PreparedChange {
   switch (plan.kind) {
     case 'INSERT': {
       const [first] = tables

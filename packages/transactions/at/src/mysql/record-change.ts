@@ -10,6 +10,7 @@ import { DependentRows, type AffectedRows } from './dependent-rows.ts'
 import type { Change, Execution, TableChange } from './execution.ts'
 import { withFixedClock } from './fixed-clock.ts'
 import { rememberGeneratedValues } from './generated-values.ts'
+import { isOutsideTable } from './outside-change.ts'
 import { cascadesOf, needsTrialUndo, undoDependsOnClock } from './row-effects.ts'
 import { readSettings } from './session-settings.ts'
 import type { Trigger } from './table.ts'
@@ -39,9 +40,12 @@ export async function recordChange(
   const record = async (): Promise<readonly RecordedStatement[]> => {
     const ownChanges = await run()
     // The statement's own rows may have taken unique values from the others, so they come last.
-    const changes = dependents
+    const allChanges = dependents
       ? [...(await dependents.readChanges(ownChanges)), ...ownChanges]
       : ownChanges
+    const changes = allChanges.filter(
+      ({ table }) => execution.isOutside || !isOutsideTable(execution.environment, table),
+    )
     const violatedKeys = findViolatedKeys ? await findViolatedKeys(ownChanges) : []
     const needsZone = !execution.isOutside && changes.some(({ table }) => seesTimeZone(table))
     const timeZone = needsZone ? (await readSettings(execution)).timeZone : undefined

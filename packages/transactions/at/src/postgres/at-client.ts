@@ -352,7 +352,8 @@ export class AtClient {
     let change
     try {
       const { prepareChange } = await loadEngine()
-      change = await prepareChange({ environment, client: this.#session, query, send }, plan)
+      const [client, earlierRecords] = [this.#session, local.statements]
+      change = await prepareChange({ environment, client, query, send, earlierRecords }, plan)
     } catch (error) {
       // A refusal is thrown before anything runs, so the transaction may continue.
       if (!isSetteeError(error)) local.failure = error as Error

@@ -40,6 +40,7 @@ import {
   type SinglePlan,
 } from './plan.ts'
 import type { Change } from './record/change.ts'
+import { findOutsideUse } from './record/outside-change.ts'
 import type { Recording } from './record/recording.ts'
 import { isAltered } from './record/refusals.ts'
 import { planOutside, readReach, waitForBranches } from './unknown-rows.ts'
@@ -131,13 +132,16 @@ const unchanged: SinglePlan = { kind: 'PASS', calls: [] }
 
 /** Keeps the plan of a change only if the statement's rows can be found, and may have locks. */
 async function resolvePlan(
-  { tables, undoTable }: AtEnvironment,
+  environment: AtEnvironment,
   session: PgClient,
   plan: SinglePlan,
 ): Promise<Omit<Statement, 'query'>> {
+  const { outsideTables, tables, undoTable } = environment
   if (isTransactionPlan(plan)) return { plan }
   if ((await undoTable.find(session)) === undefined) return { plan: unchanged }
   if (plan.kind === 'PASS' || plan.kind === 'OPAQUE') return resolveCalls(tables, session, plan)
+  const use = outsideTables.isEmpty ? undefined : await findOutsideUse(environment, session, plan)
+  if (use !== undefined && use.referring === undefined) return { plan: unchanged }
   let unknownRows: string | undefined
   for (const relation of relationsOf(plan)) {
     if (isSetteeTable(relation.name)) continue

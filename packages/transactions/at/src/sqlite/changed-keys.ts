@@ -8,7 +8,7 @@ import { prepareExactArrays } from './exact-statements.ts'
 import { createKeyReader, type KeyReader } from './key-reader.ts'
 import { fromUndoValue, isSameValue, toLockText, type SqliteValue } from './sqlite-value.ts'
 import { foldCase, readConstraints, type TableConstraint } from './table-constraints.ts'
-import { quoteName, type TableSchema } from './table-schema.ts'
+import { quoteName, readForeignKeys, type TableSchema } from './table-schema.ts'
 
 type Values = readonly SqliteValue[] | undefined
 
@@ -32,6 +32,12 @@ export function findConstraintLocks(
 /** Whether a table takes part in a foreign key, but changesets omit it for lack of a primary key. */
 export function hasUnrecordedReferences(database: DatabaseSync, table: TableSchema): boolean {
   return table.keyColumns.length === 0 && keysOf(database, table).hasReferences
+}
+
+/** The tables that the foreign keys of a table reference. */
+export function parentsOf(database: DatabaseSync, { name }: TableSchema): readonly string[] {
+  const keys = [...readForeignKeys(database, new Set([name]))]
+  return keys.filter(({ child }) => foldCase(child) === foldCase(name)).map(({ parent }) => parent)
 }
 
 /** How the table's constraint locks are derived from an undo log. */

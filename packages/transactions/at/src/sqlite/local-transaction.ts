@@ -18,9 +18,10 @@ import {
 } from '../branch.ts'
 import { lockKeysOf, type LockableRecords } from '../lock-keys.ts'
 import type { OutsideLocks } from '../outside-locks.ts'
+import { checkForeignKeys, refuseReference, foreignKeyLocksOf } from '../outside-tables.ts'
 import { isSetteeTable, tablesNamedIn } from '../outside-writes.ts'
 import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
-import { findConstraintLocks, hasUnrecordedReferences } from './changed-keys.ts'
+import { findConstraintLocks, hasUnrecordedReferences, parentsOf } from './changed-keys.ts'
 import { decodeChangeset, type TableChanges } from './changeset.ts'
 import type { Connection } from './connection.ts'
 import type { CompiledStatement, QueryResult } from './statement-cache.ts'
@@ -30,6 +31,13 @@ import { buildUndoStatements, lockedRows } from './undo-images.ts'
 export interface TransactionPorts extends BranchEnvironment {
   readonly connection: Connection
   readonly outsideLocks: OutsideLocks<Connection>
+}
+
+/** What a branch has written in the tables of the option `outsideTables`. */
+interface OutsideChanges {
+  readonly changes: readonly TableChanges[]
+  /** The locks of its other changes. */
+  readonly localLocks: readonly LockableRecords[]
 }
 
 export class LocalTransaction {
@@ -105,11 +113,33 @@ export class LocalTransaction {
   }
 
   async #commitBranch(xid: string): Promise<void> {
-    const changes = this.#takeChanges(xid)
-    const outcome = await commitBranch(this.#ports, changes, this.#createCompletion(), 0)
+    const { outside, ...changes } = this.#takeChanges(xid)
+    const conflict = outside && (await this.#checkOutsideChanges(outside))
+    const outcome = conflict
+      ? { conflict }
+      : await commitBranch(this.#ports, changes, this.#createCompletion(), 0)
     if ('result' in outcome) return
     this.#conflict = outcome.conflict
     throw failByConflict(this.#ports, outcome.conflict)
+  }
+
+  async #checkOutsideChanges({
+    changes,
+    localLocks,
+  }: OutsideChanges): Promise<Conflict | undefined> {
+    const { connection: session, outsideTables } = this.#ports
+    await outsideTables.reportMissing(async (name) => this.#schemaOf(name) !== undefined)
+    for (const table of changes) {
+      const references = foreignKeyLocksOf(this.#locksOf([table]))
+      const check = { session, tableName: table.tableName, references, localLocks }
+      const conflict = await checkForeignKeys(this.#ports, check)
+      if (conflict !== undefined) return conflict
+    }
+    return undefined
+  }
+
+  #isOutside(tableName: string): boolean {
+    return this.#ports.outsideTables.has(tableName, 'main')
   }
 
   /** Commits outside of global transactions. It fails if a row is held. */
@@ -154,7 +184,11 @@ export class LocalTransaction {
   #changedRows(session: Session): LockableRecords[] | undefined {
     try {
       const changes = decodeChangeset(session.changeset())
-      return this.#locksOf(changes.filter(({ tableName }) => !isSetteeTable(tableName)))
+      return changes.flatMap((table) => {
+        if (isSetteeTable(table.tableName)) return []
+        const locks = this.#locksOf([table])
+        return this.#isOutside(table.tableName) ? foreignKeyLocksOf(locks) : locks
+      })
     } catch (error) {
       // SQLite cannot report changes to a table that was altered or dropped afterwards.
       if (!this.#hasChangedSchema) throw error
@@ -199,16 +233,21 @@ export class LocalTransaction {
   }
 
   /** The changes since the transaction began, as undo records and lock keys. */
-  #takeChanges(xid: string): LocalChanges {
-    const { connection } = this.#ports
+  #takeChanges(xid: string): LocalChanges & { readonly outside: OutsideChanges | undefined } {
+    const { connection, outsideTables } = this.#ports
     for (const schema of this.#nullableTables.values()) checkNoNullKeys(connection, schema)
     const changeset = this.#session!.changeset()
     this.#session!.close()
     this.#checkSize(changeset.length)
-    const changes = decodeChangeset(changeset)
+    const allChanges = decodeChangeset(changeset)
+    const changes = allChanges.filter(({ tableName }) => !this.#isOutside(tableName))
+    const localLocks = this.#locksOf(changes)
     return {
       xid,
-      lockKeys: lockKeysOf(this.#locksOf(changes)),
+      outside: outsideTables.isEmpty
+        ? undefined
+        : { changes: allChanges.filter((one) => !changes.includes(one)), localLocks },
+      lockKeys: lockKeysOf(localLocks),
       statements: buildUndoStatements(changes, (name) => connection.tableSchema(name)!.columns),
     }
   }
@@ -233,6 +272,10 @@ export class LocalTransaction {
     for (const name of statement.writtenTables) {
       const schema = connection.tableSchema(name)
       if (schema?.kind === 'view') continue
+      if (this.#isOutside(name)) {
+        if (schema?.keyColumns.length === 0) this.#checkNoOutwardKey(schema)
+        continue
+      }
       if (schema?.kind !== 'table') throw unsupportedError(`table "${name}" is a virtual table`)
       if (schema.keyColumns.length === 0) {
         throw unsupportedError(
@@ -249,6 +292,13 @@ export class LocalTransaction {
         this.#nullableTables.set(name, schema)
       }
     }
+  }
+
+  /** A changeset omits a table without a primary key, so its references cannot be checked. */
+  #checkNoOutwardKey(table: TableSchema): void {
+    const parents = parentsOf(this.#ports.connection.database, table)
+    if (parents.every((name) => this.#isOutside(name))) return
+    throw refuseReference(table.name, 'its foreign keys cannot be checked (it has no primary key)')
   }
 
   #checkSize(sizeBytes: number): void {

@@ -13,6 +13,7 @@ export type Run = (sql: string) => Promise<unknown>
 
 export interface AtSettings {
   readonly respectGlobalLocks?: boolean
+  readonly outsideTables?: readonly string[]
   readonly lockWaitMs?: number
   readonly maxRows?: number
 }
@@ -27,12 +28,12 @@ export interface Opened {
 }
 
 export type Open = (tx: Tx, settings: AtSettings) => Promise<Opened>
-type Dialect = 'postgres' | 'mysql' | 'sqlite'
+export type Dialect = 'postgres' | 'mysql' | 'sqlite'
 
 /** What another request of the application does meanwhile. */
 const outside = AsyncLocalStorage.snapshot() as <Result>(work: () => Result) => Result
-const conflict = { code: 'SETTEE_TX_LOCK_CONFLICT' }
-const addSeven = 'UPDATE account SET money = money + 7 WHERE id = 1'
+export const conflict = { code: 'SETTEE_TX_LOCK_CONFLICT' }
+export const addSeven = 'UPDATE account SET money = money + 7 WHERE id = 1'
 const addToOther = 'UPDATE account SET money = money + 1 WHERE id = 2'
 
 export async function openBank(open: Open, settings: AtSettings) {

@@ -6,7 +6,8 @@ import { uniqueDatabaseName } from '@settee/databases/shared'
 import mariadb from 'mariadb'
 import { createPool, type Pool } from 'mysql2/promise'
 import { shareTestMysql, type TestMysql } from '@settee/test-support/mysql'
-import { byHand, openBank, testOutsideWrites, type Open } from './cases.ts'
+import { byHand, openBank, type Open } from './cases.ts'
+import { testDriver } from './driver.ts'
 
 let server: TestMysql
 
@@ -35,7 +36,7 @@ const openMysql2: Open = async (tx, settings) => {
   }
 }
 
-testOutsideWrites('mysql2', 'mysql', openMysql2)
+testDriver('mysql2', 'mysql', openMysql2)
 
 test('mysql2: a prepared statement that has waited runs again with its parameters', async () => {
   await using bank = await openBank(openMysql2, {})
@@ -52,7 +53,8 @@ test('mysql2: LOAD DATA LOCAL waits for the branches of its table', async () => 
   await using bank = await openBank(openMysql2, {})
   await bank.reset()
   const sql = "LOAD DATA LOCAL INFILE 'accounts' REPLACE INTO TABLE account"
-  const load = () => lastPool.query({ sql, infileStreamFactory: () => Readable.from(['1\t7\n']) })
+  const load = () =>
+    lastPool.query({ sql, infileStreamFactory: () => Readable.from([Buffer.from('1\t7\n')]) })
   const [{ isOn }] = await bank.rowsOf('SELECT @@local_infile AS isOn')
   // MySQL has it turned off, and then reports that itself after the wait.
   const disabled = () => assert.rejects(load(), { code: 'ER_CLIENT_LOCAL_FILES_DISABLED' })
@@ -60,7 +62,7 @@ test('mysql2: LOAD DATA LOCAL waits for the branches of its table', async () => 
   assert.equal(await bank.read(), isOn ? '1:7 2:100' : '1:100 2:100')
 })
 
-testOutsideWrites('mariadb', 'mysql', async (tx, settings) => {
+testDriver('mariadb', 'mysql', async (tx, settings) => {
   const login = { ...(await createDatabase()), allowPublicKeyRetrieval: true, connectionLimit: 3 }
   const pool = at(tx, mariadb.createPool(login), settings)
   await pool.query(mysqlUndoLogDdl())

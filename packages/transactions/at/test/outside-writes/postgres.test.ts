@@ -3,7 +3,8 @@ import { after, before } from 'node:test'
 import { sharePostgres, uniqueDatabaseName, type SharedPostgres } from '@settee/databases/shared'
 import pg from 'pg'
 import postgres from 'postgres'
-import { byHand, testOutsideWrites, type Opened } from './cases.ts'
+import { byHand, type Opened } from './cases.ts'
+import { testDriver } from './driver.ts'
 
 let server: SharedPostgres
 let database: string
@@ -34,15 +35,13 @@ function onPool(pool: pg.Pool): Promise<Opened> {
   })
 }
 
-testOutsideWrites('pg', 'postgres', (tx, settings) =>
-  onPool(at(tx, new pg.Pool(login()), settings)),
-)
+testDriver('pg', 'postgres', (tx, settings) => onPool(at(tx, new pg.Pool(login()), settings)))
 
-testOutsideWrites('the module pg', 'postgres', (tx, settings) =>
+testDriver('the module pg', 'postgres', (tx, settings) =>
   onPool(new (atDriver(tx, pg, settings).Pool)(login())),
 )
 
-testOutsideWrites('postgres', 'postgres', (tx, settings) => {
+testDriver('postgres', 'postgres', (tx, settings) => {
   const sql = at(tx, postgres({ ...login(), onnotice: () => {} }), settings)
   return emptied({
     run: async (text) => sql.unsafe(text),

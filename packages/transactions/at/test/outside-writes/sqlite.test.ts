@@ -1,8 +1,9 @@
 import { at } from '@settee/at/sqlite'
 import { DatabaseSync } from 'node:sqlite'
-import { byHand, testOutsideWrites } from './cases.ts'
+import { byHand } from './cases.ts'
+import { testDriver } from './driver.ts'
 
-testOutsideWrites('node:sqlite', 'sqlite', async (tx, settings) => {
+testDriver('node:sqlite', 'sqlite', async (tx, settings) => {
   const pool = at(tx, new DatabaseSync(':memory:'), { ...settings, resourceId: 'sqlite:bank' })
   return {
     run: (sql) => pool.query(sql),

@@ -22,6 +22,7 @@ import { updateTargets } from '../change-rows.ts'
 import type { AtEnvironment } from '../environment.ts'
 import { imageOf, keyCondition, type Image } from '../images.ts'
 import { isFatal, isInterruption, rollBack } from '../local-branch.ts'
+import { isOutsideTable } from '../outside-change.ts'
 import type { UpdatePlan } from '../plan.ts'
 import { mayRemoveKey } from '../row-effects.ts'
 import { join } from '../sql-fragment.ts'
@@ -67,6 +68,7 @@ export class KeyedUpdates {
     if (plan.calls.length > 0) await routines.check(this.#session, plan.calls)
     const { name, schema } = plan.tables[0]!
     const table = await tables.byName(this.#session, name, schema)
+    if (table !== undefined && isOutsideTable(this.#environment, table)) return undefined
     const sql = table && compoundSqlOf(this.#environment, plan, table)
     if (table === undefined || sql === undefined) return undefined
     const key = table.primaryKey.map((column) => keyValueOf(plan.equalities!, column, values))

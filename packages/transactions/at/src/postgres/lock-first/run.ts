@@ -14,6 +14,7 @@ import { isDefiniteFailure } from '../definite-failure.ts'
 import { referenceOf, type WritePlan } from '../plan.ts'
 import { takeColumns } from '../record/image-rows.ts'
 import { buildInsertCheck } from './insert-check.ts'
+import { isOutsideTable } from '../record/outside-change.ts'
 import { keyedStatementOf, readKey } from './keyed-statement.ts'
 import { firstImageName } from './statement.ts'
 
@@ -58,6 +59,7 @@ export async function runLockFirst(
   if (client.preparedStatements?.isEnabled !== true || !plan.lookupColumns) return undefined
   if (values.length !== plan.keyed!.parameterCount) return undefined
   const table = await tables.byName(client, cachedReferenceOf(plan.relation))
+  if (table !== undefined && isOutsideTable(environment, table)) return undefined
   const undoTableSql = await undoTable.find(client)
   const statement = table && keyedStatementOf(environment, plan, table, undoTableSql!)
   const key = statement && readKey(statement, values)

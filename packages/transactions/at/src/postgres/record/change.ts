@@ -11,6 +11,7 @@ import { memoize, refuse } from '@settee/drivers/internal'
 import type { PgResult } from '@settee/drivers/internal/postgres'
 import { inQuotes } from '../../in-quotes.ts'
 import type { LockableRecords } from '../../lock-keys.ts'
+import { checkForeignKeys, foreignKeyLocksOf } from '../../outside-tables.ts'
 import { isRefusal } from '../../outside-writes.ts'
 import { runCaptured } from '../capture/captured-rows.ts'
 import { refuseUnlessCaptured } from '../capture/refusal.ts'
@@ -32,6 +33,7 @@ import { cascadingRowsOf } from './dependent-rows.ts'
 import { runWithDryRun } from './dry-run.ts'
 import { recordsOf } from './image-rows.ts'
 import { runForImages, runUnchanged } from './images.ts'
+import { findOutsideUse, isOutsideTable, reportMissingTables } from './outside-change.ts'
 import type { Recording } from './recording.ts'
 import {
   isUnrecorded,
@@ -72,6 +74,10 @@ export async function prepareChange(
   plan: ChangePlan,
   isReloaded = false,
 ): Promise<PreparedChange> {
+  if (!recording.environment.outsideTables.isEmpty && recording.isOutside !== true) {
+    const outsideChange = await prepareOutsideChange(recording, plan)
+    if (outsideChange !== undefined) return outsideChange
+  }
   const method = await chooseMethod(recording, plan)
   if ('missing' in method) return () => runOnMissingTable(recording, method.missing)
   if ('fallback' in method) return prepareChange(recording, method.fallback, isReloaded)
@@ -84,9 +90,34 @@ export async function prepareChange(
     if (plan.kind === 'OPAQUE' || method.tables.some(hidesRows)) throw method.refusal()
   }
   const change = async (): Promise<Change> =>
-    finish(recording, await record(recording, plan, method))
+    finish(recording, withoutOutsideTables(recording, await record(recording, plan, method)))
   const isPlain = method.precaution === Precaution.none && !method.isCaptured
   return isPlain ? change : () => runInSavepoint(recording, change)
+}
+
+/** Undefined unless the statement concerns only tables of the option `outsideTables`. */
+async function prepareOutsideChange(
+  recording: Recording,
+  plan: ChangePlan,
+): Promise<PreparedChange | undefined> {
+  const { environment, client, earlierRecords = [] } = recording
+  await reportMissingTables(environment, client)
+  const use = await findOutsideUse(environment, client, plan)
+  if (use === undefined) return undefined
+  if (use.referring === undefined)
+    return async () => ({ result: (await runUnchanged(recording)).result, undo: [], locked: [] })
+  const tableName = use.referring.label
+  const change = await prepareChange({ ...recording, isOutside: true }, plan)
+  return () =>
+    runInSavepoint(recording, async () => {
+      const { result, locked } = await change()
+      const references = foreignKeyLocksOf(locked)
+      // Its own locks include those of the rows that it has changed by a cascade.
+      const localLocks = [...earlierRecords.flatMap(({ locks }) => locks ?? []), ...locked]
+      const check = { session: client, tableName, references, localLocks }
+      const conflict = await checkForeignKeys(environment, check)
+      return { result, undo: [], locked: conflict === undefined ? [] : references }
+    })
 }
 
 /** Whether RETURNING does not give the rows that a statement on the table changes. */
@@ -184,11 +215,23 @@ async function record(recording: Recording, plan: ChangePlan, method: Method): P
     }
   }
   const isCounted = method.precaution === Precaution.counts
-  const once = isCounted ? () => runCounted(recording, withImages) : withImages
+  const once = isCounted
+    ? async () => withoutOutsideTables(recording, await runCounted(recording, withImages))
+    : withImages
   const needsDryRun = targetsOf(plan).some(({ image }) => image === 'touched')
   const run = async (): Promise<Run> =>
     checkCurrent(recording, method, await (needsDryRun ? runWithDryRun(client, once) : once()))
   return isCounted ? runWithCascades(recording, run, rewind) : run()
+}
+
+/** Drops what a trigger, a cascade or a WITH clause has written in the tables of `outsideTables`. */
+function withoutOutsideTables({ environment, isOutside }: Recording, run: Run): Run {
+  const { outsideTables } = environment
+  if (outsideTables.isEmpty) return run
+  const writes = run.writes?.filter(({ name }) => !outsideTables.hasQualified(name))
+  // A write outside must still check the references that it stores there.
+  const touched = run.touched.filter((one) => isOutside || !isOutsideTable(environment, one.table))
+  return { ...run, touched, ...(writes && { writes }) }
 }
 
 async function runCounted({ client }: Recording, run: () => Promise<Run>): Promise<Run> {

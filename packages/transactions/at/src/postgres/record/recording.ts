@@ -1,5 +1,6 @@
 /** What all steps of recording one statement share. */
 import type { PgQuery, PgSession } from '@settee/drivers/internal/postgres'
+import type { RecordedStatement } from '../../branch.ts'
 import type { AtEnvironment } from '../environment.ts'
 
 export interface Recording {
@@ -13,6 +14,8 @@ export interface Recording {
   readonly isOutside?: boolean
   /** Called if such a write has changed rows that cannot be found. */
   readonly onUnknownRows?: ((reason: unknown) => void) | undefined
+  /** The undo records of the local transaction so far. */
+  readonly earlierRecords?: readonly RecordedStatement[]
   /** Runs a COPY whose data the driver streams. It can be called only once. */
   readonly send?: (() => Promise<void>) | undefined
 }
