@@ -27,6 +27,7 @@ import { actionFlagsHeader, actionTimeHeader } from '../tcc/action-headers.ts'
 import { passAll, type Rule, type RuleContext, type Rules } from './allow-list.ts'
 import { exceptionCode, findErrorCode, requireSame, type Call, type Inspector } from './call.ts'
 import { limitsFor } from './hessian-limits.ts'
+import { isFalse } from './try-result.ts'
 
 /** In the other codecs, the content has only the arguments or the result. */
 const readableCodecs = new Set<number>([
@@ -129,7 +130,7 @@ export function cleanBoltResponse(
   const headerBytes = output.length + contentStart - editedEnd - (headerStart - start)
   if (isSofa && frame.codec === codecId.hessian2 && contentStart < contentEnd) {
     cleanSofaResponse(call)
-  }
+  } else call.isResultFalse = isFalse(bytes, contentStart, contentEnd)
   if (editedEnd === start) return undefined
   copyTo(contentEnd)
   output.patchU16(classStart - start - 6, headerBytes)
@@ -238,7 +239,9 @@ function cleanSofaResponse(call: Call): void {
     else if (name === 'isError') noteError(String(readScalar(reader)), call)
     else {
       if (reader.peekClass()?.isThrowable === true) call.errorCode ??= exceptionCode
+      const valueAt = reader.offset
       reader.skip()
+      if (name === 'appResponse') call.isResultFalse = isFalse(frame.bytes, valueAt, reader.offset)
     }
   }
 }

@@ -34,6 +34,10 @@ export class Call {
   /** The key of a TCC action, as it crosses the link. */
   key: string | undefined
   branch: RegisteredTry | undefined
+  /** Whether the response of a try has the value `false`, which means that it has reserved nothing. */
+  isResultFalse = false
+  /** The first bytes of a try's response in Triple. */
+  responseHead: Buffer | undefined
   /** Set if the response reports a failure: its error code, or else the protocol's status. */
   errorCode: string | undefined
   /** What the quota still allows of a streamed request. Undefined unless the quota counts the call. */

@@ -15,6 +15,7 @@ import { fastjson2, quote, type DubboCall } from '@settee/mesh/internal/embed'
 import { passAll, type AllowList, type Rule, type Rules } from './allow-list.ts'
 import { exceptionCode, findErrorCode, requireSame, type Call, type Inspector } from './call.ts'
 import { limitsFor } from './hessian-limits.ts'
+import { isFalse } from './try-result.ts'
 
 /** The values of a body, in either serialization. */
 interface Body {
@@ -121,8 +122,11 @@ export function cleanDubboResponse(
   if (!(kind >= 0 && kind <= resultKind.last)) throw new Error('it has no kind of result')
   const outcome = kind % resultKind.withAttachments
   if (outcome === resultKind.exception) call.errorCode = findCodeInBody() ?? exceptionCode
-  if (kind < resultKind.withAttachments) return undefined
+  if (kind < resultKind.withAttachments && call.branch === undefined) return undefined
+  const valueAt = body.offset
   if (outcome !== resultKind.nothing) body.skip()
+  call.isResultFalse = isFalse(bytes, valueAt, body.offset)
+  if (kind < resultKind.withAttachments) return undefined
   const kept = bytes.subarray(start, body.offset)
   const changed = Buffer.concat([kept, encode(filter(body.readAttachments(), responseRules, call))])
   changed.writeUInt32BE(changed.length - headerBytes, headerBytes - 4)

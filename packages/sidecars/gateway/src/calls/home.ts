@@ -19,6 +19,7 @@ import { refuse, toFailure } from './failures.ts'
 import type { Import, Imports } from './imports.ts'
 import { anonymous, callerPattern, Side } from './side.ts'
 import type { OutgoingTry } from './tcc-hooks.ts'
+import { noteTripleResult } from './try-result.ts'
 
 /** Also its name in `--allow-plaintext`. */
 const listenerName = 'gateway'
@@ -110,9 +111,14 @@ export class HomeSide extends Side {
     }
   }
 
+  onResponseData(request: Exchange, chunk: Buffer): void {
+    const call = this.callOf(request)
+    if (call.branch !== undefined) noteTripleResult(call, chunk)
+  }
+
   delayResponse(request: Exchange): Promise<Failure | undefined> | undefined {
-    const { branch, errorCode } = this.callOf(request)
-    if (branch === undefined || errorCode !== undefined) return undefined
+    const { branch, errorCode, isResultFalse } = this.callOf(request)
+    if (branch === undefined || errorCode !== undefined || isResultFalse) return undefined
     return branch.reportSuccess().then(
       () => undefined,
       (error: unknown) => toFailure(error, 'FILTER_ABORTED'),

@@ -23,7 +23,7 @@ export interface GatewayTccStep<Connection> {
   readonly site: string
 }
 
-/** The functions of {@link gatewayTcc}. They fail by throwing, which undoes their changes. */
+/** The functions of {@link gatewayTcc}. They fail by throwing, which undoes their changes. A try also fails by returning `false`. */
 export interface GatewayTccDefinition<Connection, Request, Result> {
   readonly try: (request: Request, step: GatewayTccStep<Connection>) => Result | PromiseLike<Result>
   /** Receives the request of the try. It is retried until it succeeds. */
@@ -88,6 +88,8 @@ export function gatewayTcc<
     let result: unknown
     const hasRun = await once(key, async (db) => {
       result = await definition.try(request, { db, key, site })
+      if (result === false)
+        throw gatewayError('SETTEE_GATEWAY_ACTION_FAILED', 'the try has returned false')
       await pending.insert(db, key, { request: arrived, result })
     })
     if (hasRun) return result as Result

@@ -531,7 +531,9 @@ export class Http2Exchange extends BindableRequest implements StreamUser {
   }
 
   static #onResponseData(this: UpstreamStream, chunk: Buffer): void {
-    this[owner]?.passResponseData(chunk, this)
+    const exchange = this[owner]
+    exchange?.runtime.interceptor?.onResponseData?.(exchange, chunk)
+    exchange?.passResponseData(chunk, this)
   }
 
   static #resumeResponse(this: ClientStream): void {

@@ -15,6 +15,8 @@ export interface InterceptorHooks<Request = MeshRequest, Frame = Request, Stream
   onRequest(request: Frame | Stream): Failure | undefined
   /** Sees each part of an HTTP/2 body. Returns why the request must end. */
   onRequestData(request: Request, chunk: Buffer): Failure | undefined
+  /** Sees each part of the body of an HTTP/2 response. */
+  onResponseData?(request: Request, chunk: Buffer): void
   /** The name under which the resolver finds the endpoints for a request. */
   clusterNameOf(request: Request): string
   /**

@@ -57,7 +57,7 @@ export class TccAction {
     })
   }
 
-  /** Resolves with the application's response. Any other outcome than 2xx prevents the commit. */
+  /** Resolves with the application's response. Only a 2xx whose body is not `false` allows the commit. */
   async try(invocation: IncomingInvocation, deliver: Deliver): Promise<InvocationResponse> {
     const { xid } = currentContext()
     const entries = Object.entries(invocation.headers).filter(([name]) => !ownHeader.test(name))
@@ -77,11 +77,11 @@ export class TccAction {
       return await runInNewBranch(this.#tx, newBranch, async (_, branch) => {
         isRegistered = true
         response = await runWithXid(undefined, () => send(headersOf('try', branch)))
-        if (isSuccess(response)) return response
+        if (hasReserved(response)) return response
         throw new Error('the try has failed')
       })
     } catch (error) {
-      if (response !== undefined && !isSuccess(response)) return response
+      if (response !== undefined && !hasReserved(response)) return response
       // Without a branch, nothing else would prevent the commit.
       const reason = `the try of "${this.#name}" has failed: ${messageOf(error)}`
       if (!isRegistered) await this.#tx.rollback(xid, reason).catch(this.#runtime.ctx.log.debug)
@@ -122,6 +122,12 @@ export class TccAction {
     const response = await callRoute(this.#runtime, { route, query, headers, body, typeUrl })
     if (!isSuccess(response)) throw new Error(describeResponse(route, response))
   }
+}
+
+function hasReserved(response: InvocationResponse): boolean {
+  const isFalse =
+    response.body.length < 16 && Buffer.from(response.body).toString().trim() === 'false'
+  return isSuccess(response) && !isFalse
 }
 
 /** The keys are those of `tcc()`. */

@@ -16,7 +16,7 @@ import { runInNewBranch, selectParameters } from './tcc.ts'
 export interface RemoteTccDefinition<Context, Result> {
   /** The `name` in the provider's `@TwoPhaseBusinessAction`. */
   readonly name: string
-  /** Calls the provider's try, with `caller` as its `BusinessActionContext` argument. */
+  /** Calls the provider's try, with `caller` as its `BusinessActionContext` argument. `false` fails it. */
   readonly try: (context: Context, caller: BusinessActionContext) => Result | PromiseLike<Result>
   /**
    * If true, the provider checks `tcc_fence_log` before confirm and cancel. Its try must then write

@@ -18,13 +18,14 @@ import {
 } from '@settee/kit/internal'
 import { interceptBarrier, type BarrierInterceptor } from '../barrier/barrier.ts'
 import { BarrierCallTracker } from '../barrier/call-tracker.ts'
-import { badOption } from '../errors.ts'
+import { badOption, txError } from '../errors.ts'
 import { BranchStatus, BranchType } from '../protocol/status.ts'
 import { readCallersBranch, type BusinessActionContext } from './callers-try.ts'
 import { checkContext } from './context-check.ts'
 import { defineBranch, type BranchKey, type JoinOptions } from './function-branch.ts'
 import { runWithXid } from './propagation-context.ts'
 import type { TransactionHost } from './resource.ts'
+import { TryBarriers } from './try-barriers.ts'
 
 /** One attempt of a try, confirm or cancel, and the key for its barriers. */
 export interface TccStep extends BranchKey {
@@ -42,7 +43,7 @@ export interface TccStep extends BranchKey {
 
 /**
  * The argument of {@link tcc}. The functions run outside the global transaction, and fail by
- * throwing.
+ * throwing. A try also fails by returning `false`.
  */
 export interface TccDefinition<Context, Result> {
   /** The resource id (in Java, the action name): unique within the application, without commas. */
@@ -119,7 +120,8 @@ type ActionContext = Readonly<Record<string, unknown>>
  *
  * @returns a function that runs the try and returns its result. The context must be plain JSON (no
  *   Date, bigint, Map or private field) of at most about 60,000 characters. The function rejects
- *   with the try's error, SETTEE_TX_PROPAGATION outside a transaction, SETTEE_TX_BRANCH_REFUSED,
+ *   with the try's error, SETTEE_TX_PROPAGATION outside a transaction, SETTEE_TX_BRANCH_REFUSED
+ *   (also if the try has returned `false`),
  *   SETTEE_TX_BRANCH_UNCONFIRMED, SETTEE_TX_STORE_FAILED, or SETTEE_TX_BAD_OPTION for a bad context.
  * @throws SETTEE_TX_BAD_OPTION, also when the name is in use.
  */
@@ -134,16 +136,19 @@ export function tcc<Context extends object, Result = unknown>(
       `tcc() needs a name and the functions try, confirm and cancel; "${name}" lacks one of them`,
     )
   }
+  const action = { definition, barriers: new TryBarriers(definition) }
   const join = defineBranch<ActionContext>(host, {
     name,
-    confirm: (fields, branch) => runStep(definition, 'confirm', fields, branch),
-    cancel: (fields, branch) => runStep(definition, 'cancel', fields, branch),
+    confirm: (fields, branch) => runStep(action, 'confirm', fields, branch),
+    cancel: (fields, branch) => runStep(action, 'cancel', fields, branch),
   })
 
   const runTry = (fields: ActionContext, branch: BranchKey): Promise<Result> =>
-    runWithXid(undefined, () => runStep(definition, 'try', fields, branch) as Promise<Result>)
-  const registerAndTry = (context: Context): Promise<Result> =>
-    runInNewBranch(host, { name, context, fields: { useTCCFence: fence }, join }, runTry)
+    runWithXid(undefined, () => runStep(action, 'try', fields, branch) as Promise<Result>)
+  const registerAndTry = (context: Context): Promise<Result> => {
+    const fields = { useTCCFence: fence, ...action.barriers.field }
+    return runInNewBranch(host, { name, context, fields, join }, runTry)
+  }
 
   async function tryFor(caller: BusinessActionContext | null, context: Context): Promise<Result> {
     if ((caller?.branchId ?? null) === null) {
@@ -151,7 +156,7 @@ export function tcc<Context extends object, Result = unknown>(
     }
     const parameters = copyParameters(name, context)
     const { branch, seataFields } = readCallersBranch(definition, caller!, parameters)
-    return runTry({ ...parameters, ...seataFields }, branch)
+    return checkTryResult(name, await runTry({ ...parameters, ...seataFields }, branch))
   }
 
   const work = `the try of "${name}"`
@@ -184,11 +189,20 @@ export async function runInNewBranch<Result>(
     'action-start-time': Math.floor(resources.clock.now()),
   }
   const branch = await join(fields, { reportsPhaseOne: markSucceeded === undefined })
-  const result = await runTry(structuredClone(fields), branch)
+  const result = checkTryResult(name, await runTry(structuredClone(fields), branch))
   const report = { ...branch, ...trySucceeded, resourceId: name, actionContext: fields }
   if (markSucceeded !== undefined) markSucceeded()
   else await resources.port.reportBranch(branch.xid, report)
   return result
+}
+
+/** Seata's samples return false from a try that has reserved nothing. */
+function checkTryResult<Result>(name: string, result: Result): Result {
+  if (result !== false) return result
+  throw txError(
+    'SETTEE_TX_BRANCH_REFUSED',
+    `the try of "${name}" has returned false, so its transaction rolls back; if false is an ordinary result, return it inside an object`,
+  )
 }
 
 /** Removes Seata's own fields from a stored context. */
@@ -213,7 +227,7 @@ function copyParameters(name: string, context: object): ActionContext {
 }
 
 async function runStep<Context>(
-  definition: TccDefinition<Context, unknown>,
+  { definition, barriers }: { definition: TccDefinition<Context, unknown>; barriers: TryBarriers },
   phase: (typeof phases)[number],
   fields: ActionContext,
   { xid, branchId }: BranchKey,
@@ -224,9 +238,13 @@ async function runStep<Context>(
   // A remote action also gets branches that Java has registered and this application has tried.
   const hasTriedInJava = 'sys::prepare' in fields && definition.remote !== true
   const tracker = new BarrierCallTracker()
+  const stepNames: string[] = []
+  let lastCall: Promise<unknown> | undefined
   const interceptor: BarrierInterceptor = (source, canFence, runCall, stepName) => {
     const run = async (): Promise<boolean> => {
-      if (!hasTriedInJava || (fence && canFence)) return runCall(fence)
+      stepNames.push(stepName ?? '')
+      if (!hasTriedInJava || (fence && canFence))
+        return runCall(fence, () => barriers.checkEmptyRollback(fields, stepName ?? ''))
       // Without this error, the cancel would be mistaken for an empty rollback.
       throw badOption(
         `a Java client ran the try of "${actionName}" and left no record in this store; set ` +
@@ -235,8 +253,10 @@ async function runStep<Context>(
       )
     }
     const barrierCall = tracker.pass(`the ${phase} of "${actionName}"`, source, run, stepName)
-    barrierCall.catch(() => {})
-    return barrierCall
+    // A repeated try that returns the result of its barrier must not count as refused.
+    lastCall = phase === 'try' ? barrierCall.then((didWork) => didWork || undefined) : barrierCall
+    lastCall.catch(() => {})
+    return lastCall as Promise<boolean>
   }
   const id = `${xid}:${branchId}`
   const step = {
@@ -248,11 +268,14 @@ async function runStep<Context>(
     undoes: phase === 'cancel' ? `${id}:try` : undefined,
     [interceptBarrier]: interceptor,
   }
-  const result = await runWithContext({ ...currentContext(), [currentWork]: step }, () =>
+  const returned = runWithContext({ ...currentContext(), [currentWork]: step }, () =>
     definition[phase](selectParameters<Context>(fields), step),
   )
+  const result = await returned
   // Wait for all barrier calls, including calls that the function did not await or whose error it
   // caught.
   await tracker.settle()
-  return result
+  if (phase !== 'try') return result
+  barriers.noteTry(stepNames)
+  return lastCall !== undefined && returned === lastCall ? true : result
 }
