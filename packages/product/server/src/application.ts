@@ -15,6 +15,7 @@ import { observe } from '@settee/observe/internal/module'
 import { queueSettings } from '@settee/rocketmq/internal/client'
 import { rpcSettings } from '@settee/rpc/internal'
 import { jobSettings } from '@settee/scheduler/internal'
+import { guardWrites } from '@settee/drivers/internal/guard'
 
 /** The options of {@link createApp}. */
 export interface ApplicationOptions extends AppOptions {
@@ -76,6 +77,8 @@ export function createApp(options: ApplicationOptions): App {
     const message = 'embedded must be a folder, such as "./state", or the URL of a database'
     throw bootError('SETTEE_BOOT_BAD_OPTION', message)
   }
+  // A handler can join a transaction in an application that begins none.
+  guardWrites()
   const app = createBareApp(appOptions)
     .use(log)
     .use(observe)

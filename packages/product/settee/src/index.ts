@@ -91,6 +91,7 @@ export { createApp, type ApplicationOptions } from '@settee/server/internal/appl
 export {
   barrier,
   mysqlBarrierDdl,
+  outsideTransactions,
   postgresBarrierDdl,
   remoteTcc,
   tcc,

@@ -19,6 +19,7 @@ import {
 import { wrapOnce } from './resource.ts'
 import type { SqlitePool } from './sqlite/sqlite-pool.ts'
 import { createSqliteResource, type SqliteResourceOptions } from './sqlite/sqlite-resource.ts'
+import { createWrappedView, guardSqlitePool, guardWrites } from '@settee/drivers/internal/guard'
 
 export type { DirtyReport } from './dirty-report.ts'
 export { retryOnLockConflict } from './retry-on-lock-conflict.ts'
@@ -52,7 +53,8 @@ const optionNames: OptionNames<SqliteAtOptions> = {
  * ```
  *
  * Creates the undo table automatically. By default a statement waits up to 10,000 ms for rows of
- * other transactions. Write only through the returned pool: other writes are not undone.
+ * other transactions. In a global transaction, write through the returned pool: a write
+ * through `database` is refused.
  *
  * @throws SETTEE_TX_BAD_OPTION when the database is already under global transactions.
  */
@@ -65,9 +67,11 @@ export function at(
     throw txError('SETTEE_TX_BAD_OPTION', 'at() of settee/at/sqlite takes a DatabaseSync')
   }
   checkOptionNames('at()', options, optionNames, badOption)
+  guardWrites()
   const { pool, resource } = wrapOnce(resources, database, () =>
-    createSqliteResource({ ...options, ...resources, database }),
+    createSqliteResource({ ...options, ...resources, database: createWrappedView(database) }),
   )
+  guardSqlitePool(pool)
   resources.add(resource)
   return pool
 }

@@ -1,3 +1,4 @@
+export { outsideTransactions } from '@settee/drivers/internal/guard'
 export { barrier, type Barrier, type BarrierKey } from './barrier/barrier.ts'
 export type { BarrierDatabase } from './barrier/drivers.ts'
 export type { RedisScript } from './barrier/redis.ts'

@@ -26,6 +26,7 @@ import { CommandRelay } from './mariadb-relay.ts'
 import { isInTransaction, MariadbSession } from './mariadb-session.ts'
 import { replaceMethods } from './replace-methods.ts'
 import type { AtConnection, ConnectAt } from './session.ts'
+import { setRole } from '../guard/handles.ts'
 
 type Method = MariadbConnection['query']
 type Run = (parameters: MariadbParameters) => Promise<unknown>
@@ -60,6 +61,7 @@ export function interceptConnection(
 ): MariadbInterception {
   const existing = interceptions.get(connection)
   if (existing !== undefined) return existing
+  setRole(connection.info, 'wrapped')
   const interception = new MariadbInterception(connection, connectAt)
   interceptions.set(connection, interception)
   return interception

@@ -10,7 +10,6 @@ import {
   trackStatement,
   withCaller,
 } from '../caller-context.ts'
-import { installPrismaHook } from '../prisma/tracing-hook.ts'
 import { interceptConnection, refuseImport } from './mariadb-connection.ts'
 import {
   emitterBehind,
@@ -22,6 +21,9 @@ import {
 import { addressOf } from './mariadb-session.ts'
 import { replaceMethods } from './replace-methods.ts'
 import type { ConnectAt, MysqlAddress, MysqlSource, OwnSession } from './session.ts'
+import { setRole } from '../guard/handles.ts'
+import { guardWrites } from '../guard/install.ts'
+import { guardMariadbPoolMethod } from '../guard/mariadb.ts'
 
 const sources = new WeakMap<MariadbPool, MysqlSource>()
 
@@ -33,7 +35,8 @@ export function interceptPool(
 ): MysqlSource {
   const existing = sources.get(pool)
   if (existing !== undefined) return existing
-  installPrismaHook()
+  guardWrites(pool)
+  setRole(pool, 'wrapped')
   let open: (() => Promise<OwnSession>) | undefined
   const { batch, execute, getConnection, query } = pool
   const removeListeners = pool.removeAllListeners.bind(pool)
@@ -68,9 +71,9 @@ export function interceptPool(
     }
   listen()
   replaceMethods(pool, {
-    query: withCallerContext(query),
-    execute: withCallerContext(execute),
-    batch: withCallerContext(batch),
+    query: guardMariadbPoolMethod('query', withCallerContext(query)),
+    execute: guardMariadbPoolMethod('execute', withCallerContext(execute)),
+    batch: guardMariadbPoolMethod('batch', withCallerContext(batch)),
     importFile: getConnection.length === 0 ? importWithPromises : importWithCallbacks,
     getConnection: (...args) =>
       trackAcquisition(args[0], (callback) => runOutside(() => getConnection.call(pool, callback))),

@@ -29,6 +29,8 @@ import {
 import { Mysql2Session } from './mysql2-session.ts'
 import { replaceMethods } from './replace-methods.ts'
 import type { AtConnection, ConnectAt } from './session.ts'
+import { setRole } from '../guard/handles.ts'
+import { guardWrites } from '../guard/install.ts'
 
 type Send = (command: Mysql2Command) => unknown
 
@@ -41,6 +43,8 @@ export function interceptConnection(
 ): Mysql2Interception {
   const existing = interceptions.get(connection)
   if (existing !== undefined) return existing
+  guardWrites(connection)
+  setRole(connection, 'wrapped')
   const interception = new Mysql2Interception(connection, connectAt)
   interceptions.set(connection, interception)
   return interception

@@ -18,6 +18,8 @@ import type {
 import { addressOf } from './mysql2-session.ts'
 import { replaceMethods } from './replace-methods.ts'
 import type { ConnectAt, MysqlSource, OwnSession } from './session.ts'
+import { setRole } from '../guard/handles.ts'
+import { guardWrites } from '../guard/install.ts'
 
 const sources = new WeakMap<Mysql2Pool, MysqlSource>()
 
@@ -29,6 +31,8 @@ export function isIntercepted(pool: object): boolean {
 export function interceptPool(pool: Mysql2Pool, connectAt: ConnectAt): MysqlSource {
   const existing = sources.get(pool)
   if (existing !== undefined) return existing
+  guardWrites(pool)
+  setRole(pool, 'wrapped')
   const { getConnection, releaseConnection } = pool
   const interceptions = new WeakMap<Mysql2Connection, Mysql2Interception>()
 

@@ -63,6 +63,8 @@ import {
 import { PgPipeline } from './prepared/pg-pipeline.ts'
 import { parseSequelizeInsert, runSequelizeInsert } from './sequelize-insert.ts'
 import { isCopyFromStdin } from './statements.ts'
+import { setRole } from '../guard/handles.ts'
+import { guardWrites } from '../guard/install.ts'
 
 /** The origin of a query. */
 interface Caller {
@@ -104,6 +106,8 @@ export function connectionOf(client: object): PgConnection | undefined {
 /** Installs AT mode on a client. A second call does nothing. */
 export function interceptClient(client: PgClientLike, environmentOf: EnvironmentOf): void {
   if (interceptions.has(client)) return
+  guardWrites(client)
+  setRole(client, 'wrapped')
   const Query = queryClassOf(client)
   if (Query === undefined) return refuseInGlobalTransactions(client as never)
   // A barrier may use the client before any global transaction does.

@@ -9,6 +9,7 @@ import { interceptPool } from './pg-pool.ts'
 import { connectionOf, interceptClient, type EnvironmentOf } from './pg-connection.ts'
 import type { PgClientLike, PgPool } from './pg-driver.ts'
 import type { PgSingle } from './spare-connection.ts'
+import { setRole } from '../guard/handles.ts'
 
 /** The `pg` module, or a compatible one. */
 export interface PgModuleLike {
@@ -104,7 +105,9 @@ export function openSeparate(client: PgClientLike, connectionTimeoutMillis: numb
   const { password } = connectionOf(client) ?? (client as unknown as Settings)
   const { options, sslnegotiation } = otherSettings.connectionParameters
   const settings = { user, password, host, port, database, ssl, options, sslnegotiation }
-  return new Client({ ...settings, connectionTimeoutMillis }) as unknown as PgSingle
+  const separate = new Client({ ...settings, connectionTimeoutMillis })
+  setRole(separate, 'outside')
+  return separate as unknown as PgSingle
 }
 
 interface Settings extends Record<string, unknown> {

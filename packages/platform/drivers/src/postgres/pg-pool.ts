@@ -21,7 +21,6 @@ import {
 } from '../caller-context.ts'
 import { branchError } from '../errors.ts'
 import type { ConflictRetry, Outcome } from '../lock-conflict.ts'
-import { installPrismaHook } from '../prisma/tracing-hook.ts'
 import {
   connectionOf,
   interceptClient,
@@ -37,6 +36,8 @@ import {
   type PgPool,
   type PgSubmittable,
 } from './pg-driver.ts'
+import { setRole } from '../guard/handles.ts'
+import { guardWrites } from '../guard/install.ts'
 
 /** The client type that a pool's `connect` gives. */
 export type ClientOf<Pool extends PgPool> = Pool['connect'] extends {
@@ -107,7 +108,8 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
     )
   }
   interceptedPools.add(pool)
-  installPrismaHook()
+  guardWrites(pool)
+  setRole(pool, 'wrapped')
   tolerateLostConnection(pool)
   const {
     newClient,

@@ -8,6 +8,7 @@ import { Lease, type Loan } from '../pool/lease.ts'
 import { borrowIdle, borrowOwn } from './driver-pool-loans.ts'
 import type { LeasingPool } from './limited-pool.ts'
 import { ignoreError, type PgClient, type PgPool } from './pg-driver.ts'
+import { setRole } from '../guard/handles.ts'
 
 /** The members of `pg-pool` 3 that this file uses. */
 interface DriverPool extends PgPool {
@@ -57,6 +58,7 @@ export function openLike(target: PgPool, connectionTimeoutMillis: number, max = 
   const overrides = { max, min: 0, allowExitOnIdle: true, connectionTimeoutMillis }
   const options = { ...pool.options, password, ...overrides }
   const newPool = new (classOf(pool))(options, pool.Client)
+  setRole(newPool, 'outside')
   // The application may change its credentials at any time.
   for (const name of ['user', 'password', 'connectionString']) {
     const get = (): unknown => Reflect.get(pool.options, name)

@@ -6,8 +6,11 @@
  * run before the loader and driver adapters after it, so neither can carry a context across it.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { branchXid } from '@settee/kit/internal'
+import { branchXid, currentContext } from '@settee/kit/internal'
 import { branchError, driverError } from '../errors.ts'
+import { scopeOf } from '../guard/barrier-scope.ts'
+import { guardWrites } from '../guard/install.ts'
+import { trackPrismaClient } from '../lazy/prisma.ts'
 
 interface LoaderRequest {
   readonly transaction?: { readonly kind: string }
@@ -27,6 +30,7 @@ interface DataLoader {
 interface PrismaInternals {
   readonly $transaction?: unknown
   readonly _clientVersion?: unknown
+  readonly _engineConfig?: { readonly adapter?: { readonly externalPool?: unknown } }
   readonly _requestHandler?: { readonly dataloader?: Partial<DataLoader> }
 }
 
@@ -39,7 +43,10 @@ const boundLoaders = new WeakSet<DataLoader>()
 export function bindPrismaClient(client: unknown): void {
   const loader = findLoader(Object(client) as PrismaInternals)
   if (boundLoaders.has(loader)) return
+  checkAdapter(client as PrismaInternals)
   boundLoaders.add(loader)
+  guardWrites()
+  trackPrismaClient(client as object)
   const { request: enqueue, options } = loader
   const { singleLoader, batchLoader, batchBy } = options
   const callers = new WeakMap<LoaderRequest, (send: () => unknown) => unknown>()
@@ -58,8 +65,18 @@ export function bindPrismaClient(client: unknown): void {
     const key = batchBy(request)
     // A batch is one local transaction, and must not be split.
     if (!key || request.transaction?.kind === 'batch') return key
-    return `${key} ${branchXid() ?? ''}`
+    return `${key} ${branchXid() ?? ''} ${scopeOf(currentContext())?.id ?? ''}`
   }
+}
+
+/** Only the adapter of `pg` shows its pool. The guard refuses the writes of any unwrapped pool. */
+function checkAdapter(client: PrismaInternals): void {
+  if (client._engineConfig?.adapter?.externalPool !== null) return
+  throw branchError(
+    'SETTEE_TX_BAD_OPTION',
+    'the adapter of this Prisma client opens its own pool, whose writes no rollback could undo; ' +
+      'write new PrismaPg(at(tx, new pg.Pool({ connectionString })))',
+  )
 }
 
 function findLoader(client: PrismaInternals): DataLoader {

@@ -10,6 +10,7 @@
  * The hook passes every call on to the application's instrumentation of Prisma, if there is one.
  */
 import { currentContext, enterContext } from '@settee/kit/internal'
+import { scopeOf } from '../guard/barrier-scope.ts'
 
 interface TracingHook {
   isEnabled(): boolean
@@ -63,11 +64,19 @@ function createHook(tracing: () => TracingHook): TracingHook {
   // Prisma reads `action` again while it runs the merged reads of several callers in one local
   // transaction. The context must not change then.
   let isAboutToSend = false
+  // The loader merges the `findUnique` calls of all callers. One in the work of a barrier may run in
+  // the barrier's transaction, so the loader sees another action while it decides.
+  let unmergedQuery: object | undefined
 
   function bindQuery(query: { readonly action?: unknown }): void {
     const [{ action }, context] = [query, currentContext()]
+    if (scopeOf(context)?.isOpen === true && String(action).startsWith('findUnique')) {
+      unmergedQuery = query
+      queueMicrotask(() => (unmergedQuery = undefined))
+    }
     Object.defineProperty(query, 'action', {
       get() {
+        if (query === unmergedQuery) return 'findFirst'
         if (isAboutToSend) enterContext(context)
         isAboutToSend = false
         return action
@@ -81,6 +90,7 @@ function createHook(tracing: () => TracingHook): TracingHook {
     dispatchEngineSpans: (...args) => tracing().dispatchEngineSpans(...args),
     getTraceParent(context) {
       isAboutToSend = true
+      unmergedQuery = undefined
       return tracing().getTraceParent(context)
     },
     runInChildSpan(span, run) {

@@ -5,10 +5,11 @@
 import { currentContext, currentWork, type WorkAttempt, type Stored } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
 import { databaseOf, type BarrierDatabase, type ConnectionOf, type Driver } from './drivers.ts'
-import { BarrierCallTracker } from './call-tracker.ts'
+import { BarrierCallTracker, watchRecords } from './call-tracker.ts'
 import { redisStore, type RedisDriver, type RedisScript } from './redis.ts'
 import { didRunWork, type FenceKey, type BarrierCall, type Store } from './rule.ts'
 import { sqlStore } from './sql.ts'
+import { guardWrites } from '@settee/drivers/internal/guard'
 
 /** Identifies work within a store: a string, a message, a job run, a saga step or a `tcc` step. */
 export type BarrierKey =
@@ -69,12 +70,14 @@ export interface Barrier<
   ): Promise<Stored<Result>>
   /**
    * Runs `work` in a local transaction, unless a transaction with this key has already committed.
-   * Only the changes that `work` makes through its connection happen once, and `work` must not end
-   * the transaction. It is safe to call again after any error, including a connection lost at
+   * Statements on the barrier's pool use that transaction too, and writes through other connections
+   * to its database are refused. `work` must not end the transaction.
+   * It is safe to call again after any error, including a connection lost at
    * COMMIT. In a SQL database, `work` can also be one statement, `{ sql, values }`, which on `pg`
    * needs one round trip instead of three.
    *
-   * @returns whether this call did the work.
+   * @returns whether this call did the work. In a TCC try, a repeated call resolves with undefined
+   *   instead of false, because a try that returns false has failed.
    * @throws the errors of `work` and the driver; SETTEE_TX_BARRIER_MISSING, with the DDL;
    *   SETTEE_TX_BARRIER_REFUSED, see {@link BarrierKey}; SETTEE_TX_BARRIER_TORN in Redis;
    *   SETTEE_TX_BARRIER_ROLLED_BACK; SETTEE_TX_BAD_OPTION for an empty key, for a second call in one
@@ -144,14 +147,22 @@ export function barrier<Database extends Driver>(
 ): Barrier<ConnectionOf<Database>>
 export function barrier(input: object): object {
   const store: Store<never> = redisStore(input) ?? sqlStore(databaseOf(input))
+  guardWrites()
+  guardWrites(input)
 
   function pass(key: BarrierKey, ...rest: Arguments): Promise<boolean> {
     const isNamed = typeof rest[0] !== 'function' && rest[1] !== undefined
     const name = isNamed ? (rest[0] as string) : undefined
     const work = rest[isNamed ? 1 : 0] as never
+    const interceptor = (Object(key) as { [interceptBarrier]?: BarrierInterceptor })[
+      interceptBarrier
+    ]
+    const attempt = findAttempt(key)
     const runCall: RunBarrierCall = async (fence, onUnrecorded) => {
       if (isNamed) checkStepName(name, fence)
-      const barrierCall = { ...toBarrierCall(key), name, fence }
+      const owner = interceptor === undefined ? attempt : (key as object)
+      const onRecord = owner && watchRecords(owner, input)
+      const barrierCall = { ...toBarrierCall(key), name, fence, onRecord }
       checkOutsideTransaction()
       const previousState = await store.pass(barrierCall, work)
       const isUnrecorded =
@@ -161,11 +172,7 @@ export function barrier(input: object): object {
       const ownKeyCall = { ...toBarrierCall(keyTextOf(key) as string), name }
       return didRunWork(ownKeyCall, await store.pass(ownKeyCall, work))
     }
-    const interceptor = (Object(key) as { [interceptBarrier]?: BarrierInterceptor })[
-      interceptBarrier
-    ]
     if (interceptor !== undefined) return interceptor(input, store.canFence, runCall, name)
-    const attempt = findAttempt(key)
     if (attempt === undefined) return runCall()
     if (!trackersByAttempt.has(attempt)) trackersByAttempt.set(attempt, new BarrierCallTracker())
     return trackersByAttempt.get(attempt)!.pass(attempt.idempotencyKey, input, runCall, name)

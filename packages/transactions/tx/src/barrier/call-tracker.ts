@@ -67,3 +67,20 @@ async function runExclusively(
     throw error
   }
 }
+
+/** For each attempt, the source through which it has seen each record. */
+const sourcesByAttempt = new WeakMap<object, Map<string, object>>()
+
+/**
+ * Returns the `onRecord` of a call. It throws if another source has shown the same record to this
+ * attempt: the two are one database, and the second call would skip its work.
+ */
+export function watchRecords(attempt: object, source: object): (record: string) => void {
+  const sources = sourcesByAttempt.getOrInsertComputed(attempt, () => new Map())
+  return (record) => {
+    if (sources.getOrInsert(record, source) === source) return
+    throw badOption(
+      "two barriers on one database were passed with the same key and name, so the second would skip its work; give it a name of its own, as in once(key, 'credit', work)",
+    )
+  }
+}

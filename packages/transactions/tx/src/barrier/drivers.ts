@@ -103,12 +103,7 @@ export function databaseOf(driver: object): DriverDatabase<unknown> {
   if (has('connect', 'totalCount')) return adaptPg(driver as never)
   if (has('getConnection', 'pool')) return adaptMysql2(driver as never)
   if (has('getConnection', 'activeConnections')) return adaptMysql(driver as never, (rows) => rows)
-  if (has('begin', 'unsafe')) {
-    throw badOption(
-      'barrier() takes pg, but not postgres: when a connection is lost, that driver runs the rest ' +
-        'of its transaction on the next one, and the work would happen twice',
-    )
-  }
+  if (has('begin', 'unsafe')) throw refusePostgresJs()
   if (has('prepare', 'isTransaction')) return adaptSqlite(driver as never)
   if (has('transaction', 'connect', 'query', 'end')) {
     return {
@@ -137,6 +132,13 @@ export function workOf(statement: SqlStatement): (connection: unknown) => unknow
     if (db.prepare !== undefined) return db.prepare(sql).run(...values)
     throw badOption('{ sql, values } needs a connection with query(sql, values); pass a function')
   }
+}
+
+export function refusePostgresJs(): SetteeError {
+  return badOption(
+    'barrier() takes pg, but not postgres: when a connection is lost, that driver runs the rest ' +
+      'of its transaction on the next one, and the work would happen twice',
+  )
 }
 
 export function rolledBack(cause?: unknown): SetteeError {

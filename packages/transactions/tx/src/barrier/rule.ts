@@ -49,6 +49,8 @@ export interface BarrierCall {
   readonly phase: Phase
   /** Set if the record is in Seata's table. */
   readonly fence?: FenceKey | undefined
+  /** Receives the column `attempt` of each record that the call writes or finds in `settee_barrier`. */
+  readonly onRecord?: ((attempt: string) => void) | undefined
 }
 
 /** The work of a barrier as one statement, with the placeholders of its driver. */

@@ -8,6 +8,7 @@ import { branchXid } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
 import {
   inFailedTransaction,
+  refusePostgresJs,
   rolledBack,
   shortcut,
   statementShortcut,
@@ -16,7 +17,7 @@ import {
   type DriverDatabase,
 } from './drivers.ts'
 import { fenceDdl, fenceRow } from './fence.ts'
-import { transitions, type SqlStatement, type Store } from './rule.ts'
+import { transitions, type SqlStatement, type State, type Store } from './rule.ts'
 import {
   barrierDdl,
   barrierRow,
@@ -28,6 +29,7 @@ import {
   unreadable,
   type Statements,
 } from './table.ts'
+import { BarrierScope } from '@settee/drivers/internal/guard'
 
 const ddls = { settee_barrier: barrierDdl, tcc_fence_log: fenceDdl }
 
@@ -49,25 +51,28 @@ export function sqlStore(
     canFence: true,
     async pass(barrierCall, given) {
       const { phase, fence } = barrierCall
-      const work = typeof given === 'function' ? given : workOf(given)
+      const scope = new BarrierScope(rolledBack)
+      const runWork = typeof given === 'function' ? given : workOf(given)
+      const work = (connection: unknown): Promise<void> => scope.cover(() => runWork(connection))
       // Under tx.globalLock a pool of `at` must analyse each statement separately, so the
       // multi-statement shortcut is not used.
       const mayUseShortcut = fence === undefined && branchXid() === undefined
       if (mayUseShortcut && phase === 'do' && typeof given !== 'function') {
         const claim = buildClaimValues(database.dialect, barrierCall)
-        if ((await database[statementShortcut]?.(claim, given)) === true) return 'none'
+        const isDone = await scope.claim(() => database[statementShortcut]?.(claim, given))
+        if (isDone === true) return 'none'
       }
-      if (
-        mayUseShortcut &&
-        (await database[shortcut]?.(buildClaimSql(database.dialect, barrierCall), work)) === true
-      )
+      const runShortcut = () =>
+        database[shortcut]?.(buildClaimSql(database.dialect, barrierCall), work)
+      if (mayUseShortcut && (await scope.claim(runShortcut)) === true)
         return transitions[phase].from
-      return transact(async (connection) => {
+      const claimAndWork = async (connection: unknown): Promise<State> => {
         const row = fence
           ? fenceRow(createStatements(database, connection, 'tcc_fence_log'), fence, phase)
           : barrierRow(createStatements(database, connection, 'settee_barrier'), barrierCall)
         const previousState = await row.take()
         if (previousState !== transitions[phase].from) return previousState
+        if (scope.connection?.driver === 'postgres') throw refusePostgresJs()
         await work(connection)
         // Check that the transaction is still open: if the work has caught an error, COMMIT may
         // succeed without committing anything.
@@ -76,7 +81,9 @@ export function sqlStore(
         })
         if (!isStillLocked) throw rolledBack()
         return previousState
-      })
+      }
+      // An ORM may call back in another context.
+      return scope.claim(() => transact((one) => scope.claim(() => claimAndWork(one))))
     },
     results: {
       async write(connection, barrierCall, text) {

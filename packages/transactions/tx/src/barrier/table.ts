@@ -98,11 +98,12 @@ export const dialects = {
   },
 }
 
-function buildWrites(dialect: Dialect, { key, name, phase }: BarrierCall) {
+function buildWrites(dialect: Dialect, { key, name, phase, onRecord }: BarrierCall) {
   const { ago, onConflictIgnore } = dialects[dialect]
   const { from, to, first } = transitions[phase]
   const id = idOf(key, name)
   const attempt = randomUUID()
+  onRecord?.(attempt)
   const nameForState = (state: State): string =>
     sanitizeName(`${prefixOf(state)} ${labelOf(key, name)}`)
   const insert = (): string =>
@@ -157,6 +158,7 @@ export function barrierRow(sql: Statements, barrierCall: BarrierCall): Row {
       if (state === undefined || !/^[\da-f-]{36}$/.test(writerAttempt))
         throw unreadable('settee_barrier')
       if (writerAttempt === attempt) return state === to ? from : 'none'
+      barrierCall.onRecord?.(writerAttempt)
       if (state !== from) return state
       // The confirm arrived before its try, and the try committed between the two statements.
       if (first === 'none') return first

@@ -9,6 +9,8 @@ import { readFile } from 'node:fs/promises'
 import type { PathLike } from 'node:fs'
 import { keepContext, override, runOutside } from '../../caller-context.ts'
 import type { JsHandler, JsQuery, JsSql } from './driver.ts'
+import { setRole } from '../../guard/handles.ts'
+import { guardWrites } from '../../guard/install.ts'
 
 /**
  * Runs a query that is about to be sent, in the context of the caller that awaits it.
@@ -27,13 +29,16 @@ export function hasQueryHook(sql: JsSql): boolean {
 /** Routes every query of the function `sql` through `run`. */
 export function hookQueries(sql: JsSql, run: Run): void {
   const probe = sql.unsafe('')
+  if (!hookedPrototypes.has(Object.getPrototypeOf(probe) as object)) guardWrites(sql)
   const sqlHandler = probe.handler
   hookPrototype(Object.getPrototypeOf(probe) as JsQuery)
   hooks.set(sqlHandler, run)
+  setRole(sqlHandler, 'wrapped')
   const file = sql.file.bind(sql)
   override(sql, 'file', (...args: Parameters<JsSql['file']>) => {
     const query = file(...args)
     hooks.set(query.handler, runFile(sqlHandler, run, args[0]))
+    setRole(query.handler, 'wrapped')
     return query
   })
 }
@@ -59,6 +64,7 @@ function replaceHandler(query: JsQuery, run: Run): void {
     void run(sentQuery, () => runOutside(() => void send(sentQuery)))
   }
   query.handler = Object.assign(handler, { debug: send.debug })
+  setRole(handler, 'wrapped')
 }
 
 /** Reads the file first: postgres.js reads it only when sending, but the hook needs its text. */

@@ -1,0 +1,92 @@
+/**
+ * Decides about a statement in the context of its caller. A write is refused if the global
+ * transaction could not undo it, or if it would commit without the record of a barrier.
+ */
+import type { RequestContext } from '@settee/kit/internal'
+import { branchError } from '../errors.ts'
+import { refuse } from '../refuse.ts'
+import { scopeOf, type BarrierScope } from './barrier-scope.ts'
+import { roleOf } from './handles.ts'
+import { isWrite, type SqlDialect } from './write-statement.ts'
+
+/** A statement that is about to be sent. */
+export interface Statement {
+  readonly driver: string
+  readonly dialect: SqlDialect
+  readonly handle: object
+  /** Undefined if the driver does not expose the name. */
+  readonly database: string | undefined
+  /** Undefined if the text is not known, which counts as a write. */
+  readonly text: string | undefined
+}
+
+const barrierTable = /\b(?:settee_barrier|tcc_fence_log)\b/
+/** The state store decides by itself what may happen in a transaction. Locks and sequences may. */
+const stateTable = /\bsettee_state/
+
+/** Whether a write in this context must be undone if a global transaction rolls back. */
+export function isInTransaction({ xid, tccTryXid }: RequestContext): boolean {
+  return xid !== undefined && xid !== tccTryXid
+}
+
+/** Records the connection of a barrier, if the statement is its claim. */
+export function noteClaim(scope: BarrierScope, statement: Statement, receiver: object): void {
+  if (scope.connection !== undefined || scope.isOpen) return
+  if (barrierTable.test(statement.text ?? '')) scope.connection = { ...statement, receiver }
+}
+
+/** Returns the error for a statement that must not be sent. */
+export function findRefusal(context: RequestContext, statement: Statement): Error | undefined {
+  const { handle, text, dialect } = statement
+  const role = roleOf(handle)
+  const escapesTransaction = role === undefined && isInTransaction(context)
+  const scope = findScopeOnDatabase(scopeOf(context), statement)
+  const isOwnConnection = scope?.connection?.handle === handle
+  const escapesBarrier = isOwnConnection
+    ? scope!.abort !== undefined
+    : scope !== undefined && role !== 'outside'
+  if (!escapesTransaction && !escapesBarrier) return undefined
+  if (text !== undefined && (!isWrite(text, dialect) || stateTable.test(text))) return undefined
+  if (!escapesBarrier) return unwrappedError(statement)
+  return isOwnConnection ? scope!.createAbortError(scope!.abort!.cause) : besideBarrierError()
+}
+
+/**
+ * Finds the innermost barrier that may be on the statement's database. Only names are compared,
+ * because one server can have many addresses.
+ */
+function findScopeOnDatabase(
+  innermost: BarrierScope | undefined,
+  { handle, dialect, database }: Statement,
+): BarrierScope | undefined {
+  for (let scope = innermost; scope !== undefined; scope = scope.outer) {
+    const own = scope.connection
+    if (own?.handle === handle && (scope.isOpen || scope === innermost)) return scope
+    if (!scope.isOpen || own?.dialect !== dialect) continue
+    if (!database || !own.database || database === own.database) return scope
+  }
+  return undefined
+}
+
+function unwrappedError({ driver }: Statement): Error {
+  const wrap =
+    driver === 'node:sqlite'
+      ? 'write through the pool that at() returns'
+      : 'pass the pool to at(), or the driver of an ORM to atDriver()'
+  return refuse(
+    `a write through an unwrapped pool or connection of "${driver}"`,
+    'a rollback could not undo it',
+    `${wrap}. If the write must outlast a rollback, send it in tx.outside(), or declare the pool ` +
+      'once with outsideTransactions(pool)',
+  )
+}
+
+function besideBarrierError(): Error {
+  return branchError(
+    'SETTEE_TX_UNSUPPORTED_SQL',
+    'a write inside a barrier was refused: it uses another connection or transaction than the ' +
+      "barrier's record, so a retry would repeat it; send it through the argument of the " +
+      "barrier's function. If it may be repeated, as in a log, use a pool that is declared with " +
+      'outsideTransactions(pool)',
+  )
+}
