@@ -281,9 +281,12 @@ test("a try crosses with a key, and its response waits for the branch's report",
     await assert.rejects(reserve(), /no funds|failed/)
     const registered = `order in ${xid}`
     assert.deepEqual(events.splice(0), [registered, 'reported', 'ok', registered, registered])
+    provider.handle = () => false as never
+    await reserve()
+    assert.deepEqual(events.splice(0), [registered], `${protocol} has reported a false try`)
     await failsWith(caller.confirm('a'), 'SETTEE_GATEWAY_NOT_EXPORTED')
     const keys = provider.seen.splice(0).map(({ attachments }) => attachments['settee-action-key'])
-    assert.deepEqual(keys, ['shop:k1', 'shop:k1'], protocol)
+    assert.deepEqual(keys, ['shop:k1', 'shop:k1', 'shop:k1'], protocol)
   }
   await far.findEntry({ kind: 'try', outcome: 'ok', detail: 'k1' })
   provider.handle = () => 'ok'

@@ -19,6 +19,7 @@ test("the guide's barrier", async (t) => {
   const handle = ({ path, headers }: Received) => handleStock(pool, path, headers)
   const app = await startHttpApp(async (request) => {
     received.push(request)
+    if (request.headers['x-sold-out']) return { status: 200, body: 'false\n' }
     return { status: request.headers['x-delay'] ? 504 : await handle(request) }
   })
   const routes = { try: '/stock/reserve', confirm: '/stock/confirm', cancel: '/stock/cancel' }
@@ -55,6 +56,11 @@ test("the guide's barrier", async (t) => {
     assert.equal(cancelled.path, '/stock/cancel')
     assert.deepEqual(await Promise.all([tried, cancelled].map(handle)), [500, 200])
     assert.deepEqual(await readStock(pool), [9, 0, 1])
+  })
+
+  await t.test('a try that responds with false is cancelled', async () => {
+    const [, ended] = await run('commit', { 'x-sold-out': 'yes' })
+    assert.equal(ended.path, '/stock/cancel')
   })
 
   await t.test('concurrent tries and cancels of one branch leave nothing reserved', async () => {

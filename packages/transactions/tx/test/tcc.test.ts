@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { after, test } from 'node:test'
+import { inspect } from 'node:util'
 import { createMemoryJournal } from '@settee/journal/internal'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { forkNode } from '@settee/test-support/process'
-import { barrier, createTx, tcc, type TccStep, type Tx } from '../src/index.ts'
+import { barrier, createTx, runWithXid, tcc, type TccStep, type Tx } from '../src/index.ts'
 import { BranchType, defineBranch } from '../src/resource.ts'
 import { createTxServer } from '../src/server.ts'
 
@@ -239,4 +240,32 @@ test('an instance arrives as its public fields, and defineBranch takes what toJS
     { cents: 500 },
     { prices: [{ cents: 500 }, null], at: '1970-01-01T00:00:00.000Z' },
   ])
+})
+
+for (const [where, tx] of Object.entries({ 'beside the manager': shop, elsewhere: bank })) {
+  test(`a try ${where} that returns false rejects, and is cancelled even if that is caught`, async () => {
+    const { act, ended } = open(tx, () => false)
+    const work = () => assert.rejects(act({}), { code: 'SETTEE_TX_BRANCH_REFUSED' })
+    await assert.rejects(run(work), rolledBack)
+    assert.equal((await ended).by, 'cancel')
+  })
+}
+
+test('a cancel without a record waits if its try ran before the barrier was added', async (t) => {
+  const { promise: warning, resolve } = Promise.withResolvers<unknown>()
+  const start = () => createTx({ applicationId: 'deployed', address, onWarning: resolve })
+  const [before, afterwards, rolledBackTo] = [start(), start(), start()]
+  t.after(() => Promise.all([afterwards.close(), rolledBackTo.close()]))
+  const cancelled = Promise.withResolvers<void>()
+  const earlier = { name: 'seat', try: nothing, confirm: fail, cancel: () => cancelled.resolve() }
+  const guarded = (_: object, step: TccStep) => once(step, fail)
+  const xid = await shop.begin({ name: 'trip' })
+  await runWithXid(xid, () => tcc(before, earlier)({}))
+  await before.close()
+  tcc(afterwards, { name: 'seat', try: guarded, confirm: guarded, cancel: guarded })
+  await shop.rollback(xid)
+  assert.match(inspect(await warning), /found no record in its barrier/)
+  await afterwards.close()
+  tcc(rolledBackTo, earlier)
+  await cancelled.promise
 })

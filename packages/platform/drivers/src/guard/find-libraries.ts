@@ -50,6 +50,13 @@ export class LibraryFinder {
       const { parentURL } = message as { readonly parentURL?: string }
       if (this.#addFoldersAbove(parentURL)) this.#loadModules()
     })
+    // Nothing reports the CommonJS files that an ES module imports.
+    const importedIds = new Set<string>()
+    subscribe('tracing:module.import:asyncStart', (message) => {
+      const { id } = message as { readonly id: string }
+      if (!importedIds.has(id)) this.scan()
+      importedIds.add(id)
+    })
   }
 
   /** @param origins files of the application, from which libraries may be imported. */

@@ -35,6 +35,8 @@ const connectionKind: HandleKind<Connection> = {
 const failStream = (_: unknown, __: unknown, error: Error): Readable =>
   new Readable({ read() {} }).destroy(error)
 
+const guardedStatements = new WeakSet<object>()
+
 export function guardMariadbConnection(connection: object): void {
   for (const name of statementMethods)
     hookMethod(connection, name, (method) => guardConnection(connectionKind, method))
@@ -49,7 +51,10 @@ export function guardMariadbConnection(connection: object): void {
         databaseOf: () => connectionKind.databaseOf(owner),
         textOf: () => readText(options, 'sql'),
       }
-      const { execute, executeStream } = Object.getPrototypeOf(statement) as Record<string, Method>
+      const { execute, executeStream } = statement as Record<string, Method>
+      // The driver caches its statements.
+      if (guardedStatements.has(statement)) return
+      guardedStatements.add(statement)
       override(statement, 'execute', guardConnection(kind, execute!))
       override(
         statement,

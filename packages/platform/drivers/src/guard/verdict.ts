@@ -2,7 +2,7 @@
  * Decides about a statement in the context of its caller. A write is refused if the global
  * transaction could not undo it, or if it would commit without the record of a barrier.
  */
-import type { RequestContext } from '@settee/kit/internal'
+import { currentPart, tolerateRefusal, type RequestContext } from '@settee/kit/internal'
 import { branchError } from '../errors.ts'
 import { refuse } from '../refuse.ts'
 import { scopeOf, type BarrierScope } from './barrier-scope.ts'
@@ -47,7 +47,7 @@ export function findRefusal(context: RequestContext, statement: Statement): Erro
     : scope !== undefined && role !== 'outside'
   if (!escapesTransaction && !escapesBarrier) return undefined
   if (text !== undefined && (!isWrite(text, dialect) || stateTable.test(text))) return undefined
-  if (!escapesBarrier) return unwrappedError(statement)
+  if (!escapesBarrier) return unwrappedError(context, statement)
   return isOwnConnection ? scope!.createAbortError(scope!.abort!.cause) : besideBarrierError()
 }
 
@@ -68,17 +68,21 @@ function findScopeOnDatabase(
   return undefined
 }
 
-function unwrappedError({ driver }: Statement): Error {
+function unwrappedError(context: RequestContext, { driver }: Statement): Error {
   const wrap =
     driver === 'node:sqlite'
       ? 'write through the pool that at() returns'
       : 'pass the pool to at(), or the driver of an ORM to atDriver()'
-  return refuse(
+  const error = refuse(
     `a write through an unwrapped pool or connection of "${driver}"`,
     'a rollback could not undo it',
     `${wrap}. If the write must outlast a rollback, send it in tx.outside(), or declare the pool ` +
       'once with outsideTransactions(pool)',
   )
+  // Work that has only inherited the context, such as a library's timer, must not end the process.
+  const state = currentPart(context)?.scope.state
+  if (state !== undefined && state !== 'open') tolerateRefusal(error)
+  return error
 }
 
 function besideBarrierError(): Error {

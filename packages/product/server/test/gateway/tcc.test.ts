@@ -145,6 +145,15 @@ test('a failed try turns the commit into a rollback, even after a successful ret
   assert.deepEqual(await bank.stepsOf('retried'), ['try 6', 'cancel 6'])
 })
 
+test('a try that returns false turns the commit into a rollback', async (t) => {
+  t.after(() => (bank.aroundTry = undefined))
+  bank.aroundTry = (runTry) => runTry().then(() => false as never)
+  const work = async () => assert.equal(await account.charge({ order: 'false', cents: 6 }), false)
+  await assert.rejects(purchase(work), { code: 'SETTEE_TX_ROLLED_BACK' })
+  await untilEnded()
+  assert.deepEqual(await bank.stepsOf('false'), ['try 6', 'cancel 6'])
+})
+
 test('attempts with one id pay once, and equal calls with other ids or none pay each', async () => {
   const charge = (order: string, id?: string, cents = 3) =>
     id === undefined

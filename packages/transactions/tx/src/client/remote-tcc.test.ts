@@ -159,3 +159,26 @@ test("a second branch within the caller's try is refused, unless the handler ask
     refused,
   )
 })
+
+test('a try that returns false rolls back, and the provider cancels', async () => {
+  const { waitFor, call } = await provide({})
+  await assert.rejects(run(() => call(() => false)), { code: 'SETTEE_TX_BRANCH_REFUSED' })
+  await waitFor('cancel')
+})
+
+test('a repeated try that returns the result of its barrier succeeds', async () => {
+  const ignore = (): void => {}
+  const tries = [
+    (_: Seat, step: TccStep) => once(step, ignore),
+    async (_: Seat, step: TccStep) => await once(step, ignore),
+  ]
+  const results: unknown[] = []
+  for (const [index, attempt] of tries.entries()) {
+    const name = `repeated ${index}`
+    const action = tcc(shop, { name, remote: true, try: attempt, confirm: ignore, cancel: ignore })
+    const caller = { xid: '127.0.0.1:1:1', branchId: `${index + 1}`, actionName: name }
+    const send = () => action.tryFor({ ...caller, actionContext: seat }, seat)
+    results.push([await send(), await send()])
+  }
+  assert.deepEqual(results, [[true, true], [true, undefined]])
+})
