@@ -2,6 +2,7 @@
 import { mysqlFlavour, startMysqlFamily } from '@settee/databases/mysql-flavour'
 import { shareMysql, shareMysqlFamily, type SharedServer } from '@settee/databases/shared'
 import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise'
+import { outsideTransactions } from '@settee/drivers/internal/guard'
 
 export const isMariadb: boolean = mysqlFlavour() === 'mariadb'
 
@@ -45,7 +46,8 @@ export async function withConnections(server: SharedServer): Promise<TestMysql> 
   const connections = new Set<Connection>()
 
   async function connect(own: ConnectionOptions = {}): Promise<Connection> {
-    const connection = await createConnection({ host, port, user, password, ...own })
+    // Unless a test wraps it, the connection stands for another program, also inside a transaction.
+    const connection = outsideTransactions(await createConnection({ host, port, user, password, ...own }))
     connection.on('error', () => {})
     connections.add(connection)
     return connection

@@ -2,6 +2,7 @@
 import { startPostgres } from '@settee/databases/postgres'
 import { sharePostgres, type SharedServer } from '@settee/databases/shared'
 import pg from 'pg'
+import { outsideTransactions } from '@settee/drivers/internal/guard'
 
 export interface TestPostgres {
   readonly url: string
@@ -44,7 +45,8 @@ function withPools(
   const pools: pg.Pool[] = []
 
   function openPool(database: string, options: pg.PoolConfig = {}): pg.Pool {
-    const pool = new pg.Pool({ host, port, user, password, database, ...options })
+    // Unless a test wraps it, the pool stands for another program, also inside a transaction.
+    const pool = outsideTransactions(new pg.Pool({ host, port, user, password, database, ...options }))
     // Idle connections break when the server stops; without a listener that would end the process.
     // Those in use have none, as in an application: whoever uses one has to listen.
     pool.on('error', () => {})

@@ -4,7 +4,7 @@ import { currentContext } from '@settee/kit/internal'
 import { runOutside } from '../caller-context.ts'
 import { scopeOf } from './barrier-scope.ts'
 import { guardConnection, joinBarrier, type HandleKind } from './guard-method.ts'
-import { hookMethod, ownerOf, setOwner, setRole, type Method } from './handles.ts'
+import { hookMethod, ownerOf, roleOf, setOwner, setRole, type Method } from './handles.ts'
 
 const databaseKind: HandleKind<DatabaseSync> = {
   driver: 'node:sqlite',
@@ -68,11 +68,21 @@ function guard<Receiver extends object>(kind: HandleKind<Receiver>, method: Meth
   return function (this: Receiver, ...args: unknown[]) {
     const context = currentContext()
     const scope = scopeOf(context)
-    if (scope === undefined) return (context.xid === undefined ? method : guarded).apply(this, args)
+    if (scope === undefined && context.xid === undefined) return method.apply(this, args)
+    const handle = kind.handleOf?.(this) ?? this
+    if (scope === undefined || context.xid !== undefined)
+      return (roleOf(handle) !== undefined || isScratch(handle) ? method : guarded).apply(this, args)
     const own = scope.connection?.handle as Partial<DatabaseSync> | undefined
     if (scope.isOpen && own?.isTransaction === false) scope.abort ??= { cause: undefined }
     return guarded.apply(this, args)
   }
+}
+
+const wrappedDatabases = new WeakSet<object>()
+
+/** A database in memory that AT mode does not manage stores nothing, like a variable. */
+function isScratch(handle: Partial<DatabaseSync>): boolean {
+  return handle.isOpen === true && handle.location!() === null && !wrappedDatabases.has(handle)
 }
 
 /**
@@ -80,6 +90,7 @@ function guard<Receiver extends object>(kind: HandleKind<Receiver>, method: Meth
  * stay unwrapped, because nothing that they write is undone.
  */
 export function createWrappedView(database: DatabaseSync): DatabaseSync {
+  wrappedDatabases.add(database)
   const members: Record<string | symbol, unknown> = {
     exec: (text: string) => runOutside(() => database.exec(text)),
     prepare(...args: Parameters<DatabaseSync['prepare']>) {

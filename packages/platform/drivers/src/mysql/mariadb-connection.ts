@@ -27,6 +27,7 @@ import { isInTransaction, MariadbSession } from './mariadb-session.ts'
 import { replaceMethods } from './replace-methods.ts'
 import type { AtConnection, ConnectAt } from './session.ts'
 import { setRole } from '../guard/handles.ts'
+import { refuseBadEscaping } from './mariadb-escaping.ts'
 
 type Method = MariadbConnection['query']
 type Run = (parameters: MariadbParameters) => Promise<unknown>
@@ -130,7 +131,7 @@ export class MariadbInterception {
         perform: createPerform(parameters, run, run),
       })
     replaceMethods(connection, {
-      query: this.#wrapStatement(query, describeCall(false)),
+      query: refuseBadEscaping(connection, this.#wrapStatement(query, describeCall(false))),
       prepareExecute: withPromise(this.#wrapStatement(prepareExecute, describeCall(true))),
       batch: withPromise(
         this.#wrapStatement(batch, (parameters, run) => ({

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, suite, test } from 'node:test'
 import { at, mysqlUndoLogDdl } from '@settee/at/mysql'
-import { barrier, mysqlBarrierDdl, outsideTransactions, type Barrier } from '@settee/tx'
+import { barrier, mysqlBarrierDdl, type Barrier } from '@settee/tx'
 import { createPool as createMariadbPool } from 'mariadb'
 import { createPool } from 'mysql2/promise'
 import { startTestMysql } from '@settee/test-support/mysql'
@@ -12,7 +12,7 @@ const server = await startTestMysql({ args: ['--sql-mode=', '--innodb-lock-wait-
 await server.createDatabase('shipping')
 const { host, port, user, password } = server
 const place = { host, port, user, password, database: 'shipping' }
-const other = outsideTransactions(await server.connect({ ...place, multipleStatements: true }))
+const other = await server.connect({ ...place, multipleStatements: true })
 const query = async (sql: string) => (await other.query(sql))[0]
 await query(`${mysqlUndoLogDdl()}; ${mysqlBarrierDdl()}; ${schema}; CREATE TABLE weight (n INT)`)
 const tx = await startTx()

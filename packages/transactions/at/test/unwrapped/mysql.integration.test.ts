@@ -111,7 +111,6 @@ for (const [name, open] of Object.entries(pools)) {
   suite(`a barrier on ${name}`, () => {
     const [pool, second] = [keep(open()), keep(open())] as mysql.Pool[] as [mysql.Pool, mysql.Pool]
     const others = [
-      query,
       (sql: string) => second.query(sql),
       (sql: string) => onConnection(pool, (one) => one.query(sql)),
     ]
@@ -133,10 +132,9 @@ counts("after a caught deadlock in an ORM's transaction, no write commits", 0, a
   const lockSecond = 'SELECT n FROM counter WHERE id = 2 FOR UPDATE'
   // InnoDB ends the transaction that has written less.
   await query(`BEGIN; INSERT INTO weight VALUES (0)${', (0)'.repeat(99)}; ${lockSecond}`)
-  const rival = outsideTransactions(other)
   const swallowing = once('k', async (db) => {
     await db.query(addOne)
-    const rivalEnded = rival.query(`${addOne}; ROLLBACK`)
+    const rivalEnded = query(`${addOne}; ROLLBACK`)
     await assert.rejects(db.query(lockSecond), { code: 'ER_LOCK_DEADLOCK' })
     await rivalEnded
     await db.query(addOne)

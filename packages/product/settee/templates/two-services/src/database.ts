@@ -15,5 +15,5 @@ export function openDatabase(ctx: AppContext, name: string, schema: string): Sql
   const file = new DatabaseSync(join(DATA_DIR, `${name}.sqlite`))
   file.exec(schema)
   // Writes outside a global transaction wait for global row locks, so a rollback stays possible.
-  return at(transactions(ctx), file, { respectGlobalLocks: true })
+  return at(transactions(ctx), file)
 }

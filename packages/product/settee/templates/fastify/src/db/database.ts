@@ -15,7 +15,7 @@ export const database = defineResource({
     // Without a listener, a lost idle connection would end the process.
     pool.on('error', (error) => ctx.log.warn(error))
     // Writes outside a global transaction wait for global row locks, so a rollback stays possible.
-    return drizzle({ client: at(transactions(ctx), pool, { respectGlobalLocks: true }) })
+    return drizzle({ client: at(transactions(ctx), pool) })
   },
   start: () => migrate(databaseUrl()),
   stop: (db) => db.$client.end(),
