@@ -138,6 +138,42 @@ for (const folder of ['lowest', 'newest']) {
   })
 }
 
+test('an old mariadb refuses values under NO_BACKSLASH_ESCAPES, and a new one keeps them', async () => {
+  const { host, port, user, password, name } = await createDatabase(servers, 'mariadb', 'escapes')
+  const echo = async (folder: string): Promise<unknown> => {
+    const options = { host, port, user, password, database: name }
+    const single = await loadDrivers(folder).mariadb.createConnection(options)
+    stack.defer(() => single.end())
+    await atMysql.at(tx, single).query("SET sql_mode = 'NO_BACKSLASH_ESCAPES'")
+    return (await single.query('SELECT ? AS echo', ['a\\b']))[0].echo
+  }
+  await assert.rejects(echo('lowest'), { code: 'SETTEE_DRIVER_UNSUPPORTED' })
+  assert.equal(await echo('newest'), 'a\\b')
+})
+
+test('the unwrapped pools of each release refuse a write in a transaction', async () => {
+  const [postgresAt, mariadbAt] = await Promise.all(
+    (['postgres', 'mariadb'] as const).map(async (kind) => {
+      const { host, port, user, password, name } = await createDatabase(servers, kind, 'unwrapped')
+      return { host, port, user, password, database: name }
+    }),
+  )
+  for (const { pg, postgres, mysql2, mariadb } of ['lowest', 'newest'].map(loadDrivers)) {
+    const sql = postgres(postgresAt)
+    const pools: { query(text: string): Promise<unknown>; end(): Promise<void> }[] = [
+      new pg.Pool(postgresAt),
+      { query: async (text) => sql.unsafe(text), end: () => sql.end() },
+      mysql2.createPool(mariadbAt!).promise(),
+      mariadb.createPool(mariadbAt!),
+    ]
+    for (const pool of pools) {
+      const write = () => pool.query('SELECT 1').then(() => pool.query('DELETE FROM account'))
+      await assert.rejects(tx.run({ name: 'unwrapped' }, write), /unwrapped pool/)
+      await pool.end()
+    }
+  }
+})
+
 describe('a release outside of the range is refused by name', () => {
   const { require, pg, postgres, mysql2, mariadb } = loadDrivers('too-old')
   const code = 'SETTEE_DRIVER_UNSUPPORTED'

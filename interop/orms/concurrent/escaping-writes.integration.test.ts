@@ -48,7 +48,12 @@ let lastId = 0
 
 suite('an ORM with its own pool', () => {
   const ownKnex = openKnex({ connection: login })
-  const sequelize = new Sequelize({ ...login, dialect: 'postgres', username: login.user, logging: false })
+  const sequelize = new Sequelize({
+    ...login,
+    dialect: 'postgres',
+    username: login.user,
+    logging: false,
+  })
   setup.stack.defer(() => sequelize.close())
   const writes: Record<string, (id: number) => PromiseLike<unknown>> = {
     Prisma: (id) => ownPrisma.entry.create({ data: { id } }),
@@ -84,7 +89,9 @@ suite('a lazy write', () => {
   type Build = (id: number) => PromiseLike<unknown>
   const extended = prisma.$extends({})
   const fluent = (client: GeneratedClient, id: number) =>
-    (client.entry.create({ data: { id } }) as unknown as { children(): Promise<unknown> }).children()
+    (
+      client.entry.create({ data: { id } }) as unknown as { children(): Promise<unknown> }
+    ).children()
   const builds: Record<string, Build> = {
     Drizzle: (id) => db.insert(entry).values({ id }),
     "Drizzle's execute": (id) => db.execute(sql.raw(insertText(id))),
@@ -98,7 +105,10 @@ suite('a lazy write', () => {
   const neverStarted = { code: 'SETTEE_TX_NOT_AWAITED', message: /never started/ }
   for (const [name, build] of Object.entries(builds)) {
     test(`of ${name} must start`, async () => {
-      await assert.rejects(run(() => void build(++lastId)), neverStarted)
+      await assert.rejects(
+        run(() => void build(++lastId)),
+        neverStarted,
+      )
       await run(async () => void (await build(++lastId)))
       assert.ok(await isStored(lastId))
     })
@@ -106,8 +116,13 @@ suite('a lazy write', () => {
 
   test("in Prisma's interactive transaction must start", async () => {
     const create = (local: GeneratedClient) => local.entry.create({ data: { id: ++lastId } })
-    await assert.rejects(run(() => prisma.$transaction(async (local) => void create(local))), neverStarted)
-    await run(() => prisma.$transaction(async (local) => [await create(local), await fluent(local, ++lastId)]))
+    await assert.rejects(
+      run(() => prisma.$transaction(async (local) => void create(local))),
+      neverStarted,
+    )
+    await run(() =>
+      prisma.$transaction(async (local) => [await create(local), await fluent(local, ++lastId)]),
+    )
     assert.ok(await isStored(lastId))
   })
 
@@ -116,7 +131,11 @@ suite('a lazy write', () => {
       await prisma.$transaction([prisma.entry.create({ data: { id: ++lastId } })])
       db.delete(entry).toSQL()
       builder('entry').delete().toSQL()
-      void [db.select().from(entry), builder('entry'), prisma.entry.findUnique({ where: { id: 1 } })]
+      void [
+        db.select().from(entry),
+        builder('entry'),
+        prisma.entry.findUnique({ where: { id: 1 } }),
+      ]
     })
     assert.ok(await isStored(lastId))
   })
@@ -151,7 +170,10 @@ suite("the ORM's root object in a barrier", () => {
       transaction: (work) => typeorm.transaction(work),
       rowsOf: (manager, text) => manager.query(text),
     })
-    await assert.rejects(once('typeorm', () => typeorm.query(insertText(++lastId))), /inside a barrier/)
+    await assert.rejects(
+      once('typeorm', () => typeorm.query(insertText(++lastId))),
+      /inside a barrier/,
+    )
     await once('typeorm', (manager) => manager.query(insertText(lastId)))
     assert.ok(await isStored(lastId))
   })

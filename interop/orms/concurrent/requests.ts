@@ -44,7 +44,8 @@ export function testRequests(library: Library, rounds: 'mixed' | 'each form'): v
           for (const [name, forms] of group(formsOf(open)))
             await t.test(name, () => load.checkTransactions(forms))
           await t.test('a missing await rolls back', () => checkMissingAwait(setup, open))
-          if (mode === 'XA') return
+          // A barrier refuses `postgres`.
+          if (mode === 'XA' || library.name === 'postgres') return
           for (const [name, writes] of group(localWritesOf(open)))
             await t.test(`${name} behind a barrier`, () => load.checkBarrier(writes))
         })

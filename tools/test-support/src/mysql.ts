@@ -47,7 +47,9 @@ export async function withConnections(server: SharedServer): Promise<TestMysql> 
 
   async function connect(own: ConnectionOptions = {}): Promise<Connection> {
     // Unless a test wraps it, the connection stands for another program, also inside a transaction.
-    const connection = outsideTransactions(await createConnection({ host, port, user, password, ...own }))
+    const connection = outsideTransactions(
+      await createConnection({ host, port, user, password, ...own }),
+    )
     connection.on('error', () => {})
     connections.add(connection)
     return connection

@@ -46,7 +46,9 @@ function withPools(
 
   function openPool(database: string, options: pg.PoolConfig = {}): pg.Pool {
     // Unless a test wraps it, the pool stands for another program, also inside a transaction.
-    const pool = outsideTransactions(new pg.Pool({ host, port, user, password, database, ...options }))
+    const pool = outsideTransactions(
+      new pg.Pool({ host, port, user, password, database, ...options }),
+    )
     // Idle connections break when the server stops; without a listener that would end the process.
     // Those in use have none, as in an application: whoever uses one has to listen.
     pool.on('error', () => {})

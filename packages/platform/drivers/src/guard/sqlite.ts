@@ -71,7 +71,10 @@ function guard<Receiver extends object>(kind: HandleKind<Receiver>, method: Meth
     if (scope === undefined && context.xid === undefined) return method.apply(this, args)
     const handle = kind.handleOf?.(this) ?? this
     if (scope === undefined || context.xid !== undefined)
-      return (roleOf(handle) !== undefined || isScratch(handle) ? method : guarded).apply(this, args)
+      return (roleOf(handle) !== undefined || isScratch(handle) ? method : guarded).apply(
+        this,
+        args,
+      )
     const own = scope.connection?.handle as Partial<DatabaseSync> | undefined
     if (scope.isOpen && own?.isTransaction === false) scope.abort ??= { cause: undefined }
     return guarded.apply(this, args)

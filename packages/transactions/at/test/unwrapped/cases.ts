@@ -64,14 +64,18 @@ export interface BarrierSetup {
 export function testBarrierScope({ once, pool, others, query }: BarrierSetup): void {
   const counts = counting({ query })
 
-  counts("a statement on the barrier's pool commits and rolls back with its record", 1, async () => {
-    const failing = once('k', () => pool.query(addOne).then(() => assert.fail('wanted')))
-    await assert.rejects(failing, /wanted/)
-    await once('k', async () => {
-      await pool.query(addOne)
-      assert.match(JSON.stringify(await pool.query(read)), /"n":1/)
-    })
-  })
+  counts(
+    "a statement on the barrier's pool commits and rolls back with its record",
+    1,
+    async () => {
+      const failing = once('k', () => pool.query(addOne).then(() => assert.fail('wanted')))
+      await assert.rejects(failing, /wanted/)
+      await once('k', async () => {
+        await pool.query(addOne)
+        assert.match(JSON.stringify(await pool.query(read)), /"n":1/)
+      })
+    },
+  )
 
   counts('a write through another connection is refused, and a read is not', 0, () =>
     once('k', async () => {

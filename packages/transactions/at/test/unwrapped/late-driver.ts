@@ -7,7 +7,8 @@ import { runWithXid } from '@settee/tx'
 
 const [name = '', how] = process.argv.slice(2)
 guardWrites()
-const driver = how === 'import' ? (await import(name)).default : createRequire(import.meta.url)(name)
+const driver =
+  how === 'import' ? (await import(name)).default : createRequire(import.meta.url)(name)
 const stream = () => new Duplex({ read() {}, write() {} })
 const write = 'DELETE FROM counter'
 const senders: Record<string, () => unknown> = {

@@ -18,14 +18,22 @@ await server.createDatabase(database)
 const { host, port, user, password } = server
 const place = { host, port, user, password, database, connectionLimit: 1, connectTimeout: 30_000 }
 const forMariadb = { ...place, acquireTimeout: 60_000, allowPublicKeyRetrieval: true }
-const other = await server.connect({ host, port, user, password, database, multipleStatements: true })
+const other = await server.connect({
+  host,
+  port,
+  user,
+  password,
+  database,
+  multipleStatements: true,
+})
 const query = async (sql: string) => (await other.query(sql))[0]
 await query(`${mysqlUndoLogDdl()}; ${mysqlBarrierDdl()}; ${schema}; CREATE TABLE weight (n INT)`)
 const counts = counting({ query })
 const bundled = createRequire(import.meta.url)('mariadb') as typeof mariadb
 const tx = await startTx()
 const stack = new AsyncDisposableStack()
-const keep = <Pool extends { end(): unknown }>(pool: Pool) => stack.adopt(pool, (one) => void one.end())
+const keep = <Pool extends { end(): unknown }>(pool: Pool) =>
+  stack.adopt(pool, (one) => void one.end())
 after(() => stack.disposeAsync().then(() => server.stop()))
 
 async function onConnection<Connection extends { release(): unknown }>(
@@ -60,7 +68,12 @@ suite('mysql2 with callbacks', () => {
     forms: {
       nested: (pool, sql) => called((done) => pool.query(read, () => pool.query(sql, done))),
       events: (pool, sql) =>
-        called((done) => pool.query(sql).on('error', done).on('end', () => done(null))),
+        called((done) =>
+          pool
+            .query(sql)
+            .on('error', done)
+            .on('end', () => done(null)),
+        ),
     },
   })
 })

@@ -47,7 +47,12 @@ suite('pg', () => {
       'a client': (pool, text) => onClient(pool, (client) => client.query({ text })),
       'a Query': (pool, text) =>
         onClient(pool, (client) =>
-          called((done) => client.query(new pg.Query(text)).on('error', done).on('end', () => done(null))),
+          called((done) =>
+            client
+              .query(new pg.Query(text))
+              .on('error', done)
+              .on('end', () => done(null)),
+          ),
         ),
       'nested callbacks': (pool, sql) =>
         called((done) =>
@@ -59,7 +64,10 @@ suite('pg', () => {
   })
 
   counts('a pool that is older than the guard is covered', 0, () =>
-    assert.rejects(run(() => plain.query(addOne)), unwrapped),
+    assert.rejects(
+      run(() => plain.query(addOne)),
+      unwrapped,
+    ),
   )
 
   counts('a declared module declares the pools that an ORM opens', 1, () =>
@@ -101,7 +109,10 @@ suite('postgres', () => {
       transaction: (work) => sql.begin(work),
       rowsOf: (local, text) => local.unsafe(text),
     })
-    await assert.rejects(once('k', (local) => local.unsafe(addOne)), /takes pg, but not postgres/)
+    await assert.rejects(
+      once('k', (local) => local.unsafe(addOne)),
+      /takes pg, but not postgres/,
+    )
   })
 })
 

@@ -162,7 +162,10 @@ test("a second branch within the caller's try is refused, unless the handler ask
 
 test('a try that returns false rolls back, and the provider cancels', async () => {
   const { waitFor, call } = await provide({})
-  await assert.rejects(run(() => call(() => false)), { code: 'SETTEE_TX_BRANCH_REFUSED' })
+  await assert.rejects(
+    run(() => call(() => false)),
+    { code: 'SETTEE_TX_BRANCH_REFUSED' },
+  )
   await waitFor('cancel')
 })
 
@@ -180,5 +183,8 @@ test('a repeated try that returns the result of its barrier succeeds', async () 
     const send = () => action.tryFor({ ...caller, actionContext: seat }, seat)
     results.push([await send(), await send()])
   }
-  assert.deepEqual(results, [[true, true], [true, undefined]])
+  assert.deepEqual(results, [
+    [true, true],
+    [true, undefined],
+  ])
 })

@@ -12,6 +12,7 @@ import {
   type SqliteResourceOptions,
 } from '../../../src/sqlite/sqlite-resource.ts'
 import type { Resource } from '@settee/tx/internal/resource'
+import { createWrappedView } from '@settee/drivers/internal/guard'
 
 export interface TestDatabase {
   readonly database: DatabaseSync
@@ -37,7 +38,7 @@ export function openTestDatabase(
   database.exec(schema)
   const coordinator = new MemoryCoordinator()
   const { pool, resource } = createSqliteResource({
-    database,
+    database: createWrappedView(database),
     port: coordinator,
     // Most tests write outside of global transactions to make rows dirty.
     respectGlobalLocks: false,
