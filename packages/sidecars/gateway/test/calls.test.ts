@@ -252,7 +252,11 @@ test('no call fails while one of two far gateways stops', async (t) => {
 })
 
 test("a try crosses with a key, and its response waits for the branch's report", async (t) => {
-  const tcc = [{ try: 'reserve', confirm: 'confirm', cancel: 'cancel' }]
+  const tcc = [
+    { try: 'reserve', confirm: 'confirm', cancel: 'cancel' },
+    { try: 'hold', confirm: 'keep', cancel: 'drop' },
+    { try: 'echo', confirm: 'use', cancel: 'free' },
+  ]
   const { home, far, provider, callerFor } = await startCallSites(t, {
     services: exportAccount({ tcc }),
   })
@@ -281,12 +285,17 @@ test("a try crosses with a key, and its response waits for the branch's report",
     await assert.rejects(reserve(), /no funds|failed/)
     const registered = `order in ${xid}`
     assert.deepEqual(events.splice(0), [registered, 'reported', 'ok', registered, registered])
-    provider.handle = () => false as never
-    await reserve()
-    assert.deepEqual(events.splice(0), [registered], `${protocol} has reported a false try`)
     await failsWith(caller.confirm('a'), 'SETTEE_GATEWAY_NOT_EXPORTED')
     const keys = provider.seen.splice(0).map(({ attachments }) => attachments['settee-action-key'])
-    assert.deepEqual(keys, ['shop:k1', 'shop:k1', 'shop:k1'], protocol)
+    assert.deepEqual(keys, ['shop:k1', 'shop:k1'], protocol)
+    report = async () => void events.push('reported')
+    for (const value of [false, true]) {
+      provider.handle = () => value as never
+      await runWithContext({ xid }, () => caller.hold('a').then(() => caller.echo(value)))
+      const expected = value ? [registered, 'reported'] : [registered]
+      assert.deepEqual(events.splice(0), [...expected, ...expected], `${value} in ${protocol}`)
+    }
+    provider.seen.length = 0
   }
   await far.findEntry({ kind: 'try', outcome: 'ok', detail: 'k1' })
   provider.handle = () => 'ok'

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { after, test } from 'node:test'
-import { inspect } from 'node:util'
 import { createMemoryJournal } from '@settee/journal/internal'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { forkNode } from '@settee/test-support/process'
@@ -252,19 +251,19 @@ for (const [where, tx] of Object.entries({ 'beside the manager': shop, elsewhere
 }
 
 test('a cancel without a record waits if its try ran before the barrier was added', async (t) => {
-  const { promise: warning, resolve } = Promise.withResolvers<unknown>()
-  const start = () => createTx({ applicationId: 'deployed', address, onWarning: resolve })
+  const { promise: failure, resolve } = Promise.withResolvers<unknown>()
+  const start = () => createTx({ applicationId: 'deployed', address })
   const [before, afterwards, rolledBackTo] = [start(), start(), start()]
   t.after(() => Promise.all([afterwards.close(), rolledBackTo.close()]))
   const cancelled = Promise.withResolvers<void>()
   const earlier = { name: 'seat', try: nothing, confirm: fail, cancel: () => cancelled.resolve() }
-  const guarded = (_: object, step: TccStep) => once(step, fail)
+  const guarded = (_: object, step: TccStep) => once(step, fail).catch(resolve)
   const xid = await shop.begin({ name: 'trip' })
   await runWithXid(xid, () => tcc(before, earlier)({}))
   await before.close()
   tcc(afterwards, { name: 'seat', try: guarded, confirm: guarded, cancel: guarded })
   await shop.rollback(xid)
-  assert.match(inspect(await warning), /found no record in its barrier/)
+  assert.match(String(await failure), /found no record in its barrier/)
   await afterwards.close()
   tcc(rolledBackTo, earlier)
   await cancelled.promise

@@ -29,8 +29,9 @@ export class LibraryFinder {
   readonly #files: ReadonlyMap<string, LibraryFile>
   readonly #seenFiles = new Set<string>()
   readonly #seenFolders = new Set<string>()
-  /** The `node_modules` folders in which ES modules have yet to be found. */
+  /** The ES modules that are installed, and have yet to be loaded. */
   readonly #candidates = new Map<string, LibraryFile>()
+  readonly #loading = new Map<string, LibraryFile>()
   /** The paths of `loadsAfter` that have not been loaded. */
   readonly #awaitedPaths: Set<string>
   #isScanning = false
@@ -50,13 +51,7 @@ export class LibraryFinder {
       const { parentURL } = message as { readonly parentURL?: string }
       if (this.#addFoldersAbove(parentURL)) this.#loadModules()
     })
-    // Nothing reports the CommonJS files that an ES module imports.
-    const importedIds = new Set<string>()
-    subscribe('tracing:module.import:asyncStart', (message) => {
-      const { id } = message as { readonly id: string }
-      if (!importedIds.has(id)) this.scan()
-      importedIds.add(id)
-    })
+    subscribe('tracing:module.import:asyncStart', () => this.#loadModules())
   }
 
   /** @param origins files of the application, from which libraries may be imported. */
@@ -103,18 +98,32 @@ export class LibraryFinder {
     for (const [file, library] of this.#candidates) {
       if (this.#awaitedPaths.has(library.loadsAfter ?? '')) continue
       this.#candidates.delete(file)
-      if (this.#seenFiles.has(file)) continue
+      if (!this.#seenFiles.has(file) && !tryHook(library, file)) this.#importLater(library, file)
       this.#seenFiles.add(file)
-      try {
-        runHook(library, require(file))
-      } catch {
-        // `require` refuses a module that an `import` is still loading.
-        import(pathToFileURL(file).href).then(
-          (exports) => runHook(library, exports),
-          (error: unknown) => warn(library, error),
-        )
-      }
     }
+    for (const [file, library] of this.#loading)
+      if (tryHook(library, file)) this.#loading.delete(file)
+  }
+
+  /** The module is hooked when this `import` ends, or at an earlier scan. */
+  #importLater(library: LibraryFile, file: string): void {
+    this.#loading.set(file, library)
+    void import(pathToFileURL(file).href)
+      .then(
+        (exports) => this.#loading.has(file) && runHook(library, exports),
+        (error: unknown) => warn(library, error),
+      )
+      .finally(() => this.#loading.delete(file))
+  }
+}
+
+/** @returns false if `require` refuses the module, as it does while an `import` is loading it. */
+function tryHook(library: LibraryFile, file: string): boolean {
+  try {
+    runHook(library, require(file))
+    return true
+  } catch {
+    return false
   }
 }
 

@@ -40,6 +40,7 @@ export const account = defineContract('bank.Account', {
   pay: javaMethod(text),
   reserve: javaMethod(text),
   confirm: javaMethod(text),
+  hold: javaMethod({ ...text, returns: java.boolean }),
   /** It is JSON over Bolt, and `$invoke` over Dubbo. */
   plain: method<string, string>({ timeoutMs }),
   echo: method<unknown, unknown>({ timeoutMs }),
@@ -150,6 +151,7 @@ class CallSite {
       pay: record,
       reserve: record,
       confirm: record,
+      hold: record as never,
       plain: record,
       echo: (value) => value,
       async *watch(value, { signal }) {

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { BranchStatus } from '@settee/tx/internal/resource'
 import { dump, openTestDatabase, undoRowCount } from '../../test/support/sqlite/database.ts'
 import type { DirtyReport } from '../dirty-report.ts'
+import { runOutside } from '@settee/drivers/internal'
 
 const schema = `
 CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT UNIQUE, n INT DEFAULT 0);
@@ -224,7 +225,7 @@ test('without an undo log a rollback marker is left, and the late phase one fail
   // The coordinator's rollback is done, by another process of this service, before phase one ends.
   coordinator.beforeRegister = () => {
     const insert = `INSERT INTO undo_log VALUES (?, ?, '', '{}', 1, '', '')`
-    database.prepare(insert).run(2n ** 60n + 2n, xid)
+    runOutside(() => database.prepare(insert).run(2n ** 60n + 2n, xid))
   }
   await assert.rejects(
     coordinator.within(xid, () => pool.query(`DELETE FROM t`)),
