@@ -77,10 +77,9 @@ test('a kill between two sources: no commit, and only the first is undone', asyn
   )
   const { by, step } = await open(bank, fail, 'dies').ended
   using first = new DatabaseSync(file)
-  assert.deepEqual(
-    [by, await barrier(first)(step, nothing), await once(step, fail)],
-    ['cancel', true, false],
-  )
+  assert.deepEqual([by, await barrier(first)(step, nothing)], ['cancel', true])
+  // This process has other code than the killed one, so it cannot be sure that the rest is empty.
+  await assert.rejects(once(step, fail), /found no record/)
 })
 
 test('a step fails when a barrier call fails, even one that it does not await', async () => {

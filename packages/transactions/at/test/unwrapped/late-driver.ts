@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { Duplex } from 'node:stream'
 import { guardWrites } from '@settee/drivers/internal/guard'
-import { runWithXid } from '@settee/tx'
+import { runWithContext } from '@settee/kit/internal'
 
 const [name = '', how] = process.argv.slice(2)
 guardWrites()
@@ -17,5 +17,8 @@ const senders: Record<string, () => unknown> = {
   mariadb: () => driver.createPool({ stream() {} }).query(write),
   postgres: () => driver({ socket: stream }).unsafe(write),
 }
-await assert.rejects(async () => runWithXid('127.0.0.1:1:1', senders[name]!), /unwrapped/)
+await assert.rejects(
+  async () => runWithContext({ xid: '127.0.0.1:1:1' }, senders[name]!),
+  /unwrapped/,
+)
 process.exit(0)
