@@ -25,7 +25,13 @@ export { fnv1a } from './core/hash.ts'
 export { accessMemberOf } from './request/access.ts'
 export { coverResult, isMissingAwaitReported, trackSql } from './request/pending-work.ts'
 export { branchError } from './request/branch-errors.ts'
-export { callReport, currentPart, scopeCoordinators } from './request/transaction-scope.ts'
+export { callOutsideTransaction, findWriteRefusal, withoutXid } from './request/outside-writes.ts'
+export {
+  callReport,
+  currentPart,
+  reportHeader,
+  scopeCoordinators,
+} from './request/transaction-scope.ts'
 export type { ScopeCheck, ScopeCoordinator } from './request/transaction-scope.ts'
 export type { ScopePart, TransactionScope } from './request/transaction-scope.ts'
 export { tolerateRefusal } from './request/tolerated-refusals.ts'

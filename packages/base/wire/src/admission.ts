@@ -5,7 +5,12 @@
 import type { IncomingMessage } from 'node:http'
 import type { Agent } from 'node:https'
 import { connect, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
-import { skipsPropagation, type Access, type PeerCertificate } from '@settee/kit/internal'
+import {
+  callOutsideTransaction,
+  skipsPropagation,
+  type Access,
+  type PeerCertificate,
+} from '@settee/kit/internal'
 import { formatAddress, type AddressFinder } from './address.ts'
 import { dialedSockets } from './refused-connection.ts'
 
@@ -128,7 +133,7 @@ export class Admission {
   /** Sends an HTTP request to another process. Rejects as `fetch` does. */
   fetch(url: string, init: AdmissionRequest): Promise<Response> {
     const ownInit = { ...init, [skipsPropagation]: true }
-    return fetch(url, ownInit)
+    return callOutsideTransaction(() => fetch(url, ownInit))
   }
 
   /** The TLS options for a connection to the host; undefined without TLS. */

@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { RequestOptions } from 'node:https'
-import type { Clock } from '@settee/kit/internal'
+import { callOutsideTransaction, type Clock } from '@settee/kit/internal'
 import { httpModuleFor } from './http-agents.ts'
 import { readBody, readBodyStart } from './read-body.ts'
 
@@ -64,10 +64,11 @@ export function sendHttpRequest(
     onRequest,
     ...nodeOptions
   } = options
-  const request =
+  const request = callOutsideTransaction(() =>
     target instanceof URL
       ? httpModuleFor(target).request(target, nodeOptions)
-      : process.getBuiltinModule('node:http').request({ ...nodeOptions, ...target })
+      : process.getBuiltinModule('node:http').request({ ...nodeOptions, ...target }),
+  )
   // An error after the response has begun reaches the code that reads the body.
   request.on('error', () => {})
   onRequest?.(request)

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { unescape } from 'node:querystring'
-import { skipsPropagation } from '@settee/kit/internal'
+import { callOutsideTransaction, skipsPropagation } from '@settee/kit/internal'
 import { wireError } from './errors.ts'
 import { httpModuleFor, proxyAgentFor } from './http-agents.ts'
 import { findProxy, type Environment } from './proxy-rules.ts'
@@ -22,17 +22,19 @@ export async function fetchOutside(
   const url = new URL(address)
   const agent = proxyAgentFor(url, env)
   const directInit = { ...init, redirect: 'manual', [skipsPropagation]: true } as const
-  if (agent === undefined) return fetch(url, directInit)
+  if (agent === undefined) return callOutsideTransaction(() => fetch(url, directInit))
   const request = new Request(url, init)
   const body = Buffer.from(await request.arrayBuffer())
   const headers = { 'user-agent': 'node', ...Object.fromEntries(request.headers) }
   const signal = init.signal ?? undefined
-  const clientRequest = httpModuleFor(url).request(url, {
-    method: request.method,
-    headers,
-    agent,
-    signal,
-  })
+  const clientRequest = callOutsideTransaction(() =>
+    httpModuleFor(url).request(url, {
+      method: request.method,
+      headers,
+      agent,
+      signal,
+    }),
+  )
   try {
     // Errors that occur after the response has arrived are ignored here, because the code that
     // reads the body receives them.

@@ -154,9 +154,10 @@ function addRequestHooks(
     if (!exchange) return done()
     const served = exchange.request
     served.restoreContext()
-    if (isTrusted(request.routeOptions.config.trustsCaller ?? trustsAll, request)) {
-      exchange.trustCaller()
-    }
+    const trustsCaller = request.routeOptions.config.trustsCaller ?? trustsAll
+    if (isTrusted(trustsCaller, request)) exchange.trustCaller()
+    const unjoined = trustsCaller !== false && !request.is404 && served.findUnjoinedRefusal()
+    if (unjoined) return sendError(request, reply, unjoined)
     served.admit(request.params, (refusal) =>
       refusal === undefined ? done() : sendError(request, reply, refusal),
     )
@@ -166,7 +167,7 @@ function addRequestHooks(
     callWithContext(request[exchangeKey]?.request.restoreContext() ?? {}, done)
   })
   fastify.addHook('onSend', (request: ServedRequest, reply, _payload, done) => {
-    const check = reply.statusCode < 400 ? request[exchangeKey]?.request.checkAwaited() : undefined
+    const check = request[exchangeKey]?.request.settle(reply.statusCode)
     if (check === undefined) done()
     else check.then(() => done(), done)
   })

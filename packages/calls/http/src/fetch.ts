@@ -1,5 +1,11 @@
 /** Makes the global `fetch` propagate the request context to the application's own services. */
-import { bootError, checkContext, createFetch, type AppContext } from '@settee/boot/internal'
+import {
+  bootError,
+  checkContext,
+  createFetch,
+  originRules,
+  type AppContext,
+} from '@settee/boot/internal'
 import {
   checkOptionNames,
   currentContext,
@@ -17,11 +23,13 @@ export interface FetchOptions {
    * The origins that get the trace, xid and baggage, such as `http://stock:8080`. A host may begin
    * with `*.`, and a port may be `*`. Any other origin gets none of them.
    */
-  readonly trustedOrigins: readonly string[]
+  readonly trustedOrigins?: readonly string[]
+  /**
+   * The origins that stay outside global transactions, such as a search engine. Inside one, a
+   * request that may write is refused unless its origin is in one of the two lists.
+   */
+  readonly outsideOrigins?: readonly string[]
 }
-
-/** Further origins that are called inside a transaction are not logged. */
-const maxReportedOrigins = 100
 
 /** The `fetch` that each wrapper has replaced, for wrappers whose application has stopped. */
 const replacedByStopped = new WeakMap<typeof fetch, typeof fetch>()
@@ -36,13 +44,17 @@ const replacedByStopped = new WeakMap<typeof fetch, typeof fetch>()
  */
 export function propagateFetch(ctx: AppContext, options: FetchOptions): void {
   checkContext('propagateFetch()', ctx)
-  if (!Array.isArray(options?.trustedOrigins)) {
+  if (!Array.isArray(options?.trustedOrigins ?? options?.outsideOrigins)) {
     throw badOption(
       "fetch needs the origins of your own services, such as { trustedOrigins: ['http://stock:8080'] }",
     )
   }
-  checkOptionNames('fetch', options, { trustedOrigins: true }, badOption)
-  const send = createSend(ctx, parseOrigins(options.trustedOrigins, badOption))
+  checkOptionNames('fetch', options, { trustedOrigins: true, outsideOrigins: true }, badOption)
+  const rules = {
+    isTrusted: parseOrigins('trustedOrigins', options.trustedOrigins ?? [], badOption),
+    isOutside: parseOrigins('outsideOrigins', options.outsideOrigins ?? [], badOption),
+  }
+  const send = createSend(ctx, rules.isTrusted)
   const { fetch: plainFetch } = globalThis
   const wrapper: typeof fetch = (input, init) => {
     const { span, xid, baggage } = currentContext()
@@ -53,6 +65,7 @@ export function propagateFetch(ctx: AppContext, options: FetchOptions): void {
     return isUnchanged ? plainFetch(input, init) : send(input, init)
   }
   const stop = async (): Promise<void> => {
+    originRules.delete(rules)
     // Other code may have wrapped `fetch` again. This wrapper then stays, and does nothing.
     replacedByStopped.set(wrapper, plainFetch)
     while (replacedByStopped.has(globalThis.fetch)) {
@@ -61,25 +74,14 @@ export function propagateFetch(ctx: AppContext, options: FetchOptions): void {
   }
   ctx.share(Symbol('fetch'), () => ({ name: 'fetch', value: wrapper, instance: { stop } }))
   globalThis.fetch = wrapper
+  originRules.add(rules)
 }
 
 function createSend(ctx: AppContext, isTrusted: (url: URL) => boolean): typeof fetch {
   const trustedFetch = createFetch(ctx)
   const publicFetch = createFetch(ctx, { isPublic: true })
-  const reportedOrigins = new Set<string>()
-  const reportMissingXid = ({ origin }: URL): void => {
-    if (origin === 'null' || reportedOrigins.has(origin)) return
-    if (reportedOrigins.size === maxReportedOrigins) return
-    reportedOrigins.add(origin)
-    const message = `a request to "${origin}" inside a global transaction was sent without the xid, so a rollback will not undo it; if this is your own service, add it to trustedOrigins`
-    ctx.log.component('http').warn(message)
-  }
-  const sendOnce: typeof fetch = (input, init) => {
-    const url = urlOf(input)!
-    if (isTrusted(url)) return trustedFetch(input, init)
-    if (currentContext().xid !== undefined) reportMissingXid(url)
-    return publicFetch(input, init)
-  }
+  const sendOnce: typeof fetch = (input, init) =>
+    (isTrusted(urlOf(input)!) ? trustedFetch : publicFetch)(input, init)
   return (input, init) => {
     const url = urlOf(input)
     // This rejects as `fetch` does for an invalid URL.

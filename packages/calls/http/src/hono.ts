@@ -1,5 +1,6 @@
 /** The middleware for Hono 4 and 5. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { addReport } from '@settee/boot/internal'
 import { callWithContext, type TraceHeaders } from '@settee/kit/internal'
 import {
   badOption,
@@ -69,7 +70,8 @@ export function setteeHono<Context extends HonoContext = HonoContext>(
     if (hono[requestKey] !== undefined) return next()
     const actuatorAnswer = adapter.answerActuator(hono.req.method, hono.req.path)
     if (actuatorAnswer === undefined) {
-      return serve(adapter, hono, next, isTrusted(options.trustsCaller, hono as Context))
+      const { trustsCaller: trustsAll } = options
+      return serve(adapter, hono, next, isTrusted(trustsAll, hono as Context), trustsAll === false)
     }
     return actuatorAnswer.then(({ status, body }) => {
       hono.res = Response.json(body, { status })
@@ -112,6 +114,7 @@ async function serve(
   hono: ServedContext,
   next: Next,
   isCallerTrusted: boolean,
+  mayIgnoreXid: boolean,
 ): Promise<void> {
   const { req } = hono
   const { incoming, outgoing } = (hono.env ?? {}) as NodeBindings
@@ -137,16 +140,42 @@ async function serve(
   }
   try {
     const params = pattern?.includes(':') === true ? paramsOf(req, routeIndex) : undefined
+    if (request.ignoresXid && !mayIgnoreXid) refuseAtHandler(req, routeIndex, request)
     await request.start(params, next)
     if (hono.error !== undefined) await replaceDefaultResponse(hono, request, hono.error)
-    const check = hono.res.status < 400 ? request.checkReturned() : undefined
+    const check =
+      hono.res.status < 400 && hono.error === undefined ? request.checkReturned() : undefined
     if (check !== undefined) await check
   } catch (error) {
     replaceResponse(hono, error)
   } finally {
+    if (request.context.xid !== undefined) {
+      await request.settle(hono.res.status)
+      addReport(hono, request.report())
+    }
     status = hono.res.status
     if (!isSending) request.end(status)
   }
+}
+
+/**
+ * A later middleware may still accept the caller's xid, and Hono has no hook before a handler. But
+ * it sets `routeIndex` just before it calls one.
+ */
+function refuseAtHandler(
+  req: HonoContext['req'],
+  handlerIndex: number,
+  request: RouteRequest,
+): void {
+  let { routeIndex } = req
+  Object.defineProperty(req, 'routeIndex', {
+    get: () => routeIndex,
+    set(index: number) {
+      const refusal = index === handlerIndex ? request.findUnjoinedRefusal() : undefined
+      if (refusal !== undefined) throw refusal
+      routeIndex = index
+    },
+  })
 }
 
 /** Hono has called its error handler. The response of the application's own handler is kept. */

@@ -76,6 +76,41 @@ const scenarios: Record<
     assert.equal(shop.logs.filter(({ message }) => message.includes('trustsCaller')).length, 1)
   },
 
+  async 'a route that would write outside the transaction refuses it, unless told not to'(start) {
+    let count = 0
+    const routes = [
+      { method: 'post', prefix: '/a', path: '/pay', handle: () => [++count] } as const,
+    ]
+    const init = { method: 'POST', headers: callerHeaders }
+    const shop = await start(routes)
+    assert.match((await shop.json('/a/pay', init)).error.message, /give it trustsCaller/)
+    assert.deepEqual([await shop.status('/missing', init), count], [404, 0])
+    const outside = await start(routes, { options: { trustsCaller: false } })
+    assert.deepEqual(await outside.json('/a/pay', init), [1])
+  },
+
+  async 'a failed route keeps the transaction from committing only if it has written'(start) {
+    const handle = async ({ params }: { params: unknown }): Promise<never> => {
+      if ((params as { when: string }).when === 'late') await reserve({})
+      throw shopError('SOLD_OUT', 'none is left')
+    }
+    const shop = await start([{ method: 'post', path: '/:when', trustsCaller: true, handle }])
+    const tx = transactions(shop.running.context)
+    const reserve = tcc(tx, { name: 'reserve', try: ok, confirm: ok, cancel: ok })
+    const post = (path: string, xid: string) =>
+      shop.status(path, { method: 'POST', headers: { tx_xid: xid } })
+    assert.equal(await tx.run({ name: 'early' }, () => post('/early', tx.currentXid()!)), 409)
+    const rolledBack = { code: 'SETTEE_TX_ROLLED_BACK' }
+    await assert.rejects(
+      tx.run({ name: 'late' }, () => post('/late', tx.currentXid()!)),
+      { ...rolledBack, message: /POST request .* failed after it had written/ },
+    )
+    // Like a Java caller, this one reads no report.
+    const xid = await tx.begin({ name: 'by hand' })
+    assert.equal(await post('/late', xid), 409)
+    await assert.rejects(tx.commit(xid), rolledBack)
+  },
+
   async 'a route that opts in has the context, also after a large body'(start) {
     const shop = await start([
       { method: 'post', path: '/who', trustsCaller: true, handle: describeContext },
@@ -92,7 +127,9 @@ const scenarios: Record<
     const shop = await start(routes, { trustedHeader: 'x-internal' })
     const headers = { ...callerHeaders, 'content-type': 'text/upload' }
     const init = { method: 'POST', headers, body: 'x'.repeat(2 ** 18) }
-    assert.deepEqual(await shop.json('/who', init), { traceId })
+    assert.equal(await shop.status('/who', init), 400)
+    const { tx_xid: _xid, ...withoutXid } = headers
+    assert.deepEqual(await shop.json('/who', { ...init, headers: withoutXid }), { traceId })
     const internal = { ...init, headers: { ...headers, 'x-internal': '1' } }
     assert.deepEqual(await shop.json('/who', internal), wholeContext)
   },

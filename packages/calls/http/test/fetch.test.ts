@@ -1,11 +1,12 @@
 // Needs its own process: its support starts a control plane when it loads.
 /** The global `fetch` with a context, against servers that report what they receive. */
 import assert from 'node:assert/strict'
-import { createServer } from 'node:http'
+import { once } from 'node:events'
+import { createServer, request as httpRequest, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { test, type TestContext } from 'node:test'
 import { createFetch } from '@settee/boot'
-import { runWithContext, Span } from '@settee/kit'
+import { findSetteeError, runWithContext, Span } from '@settee/kit'
 import { transactions } from '@settee/tx'
 import { propagateFetch } from '../src/fetch.ts'
 import { parseOrigins } from '../src/fetch/trusted-origins.ts'
@@ -34,7 +35,7 @@ function startServer(t: TestContext): Promise<string> {
 
 async function startAll(t: TestContext) {
   const [own, bank, shop] = await Promise.all([startServer(t), startServer(t), startApp(t)])
-  propagateFetch(shop.running.context, { trustedOrigins: [own] })
+  propagateFetch(shop.running.context, { trustedOrigins: [own], outsideOrigins: [bank] })
   return { own, bank, shop }
 }
 
@@ -46,7 +47,7 @@ function inPurchase<Result>(work: () => Result): Result {
 const echoOf = async (response: Promise<Response>) => (await (await response).json()) as Echo
 const anyContext = /abc123|x:1:2|order-42|ada/
 
-test('only a trusted origin gets the context, and any other is logged once', async (t) => {
+test('only a trusted origin gets the context', async (t) => {
   const { own, bank, shop } = await startAll(t)
   const { headers } = await inPurchase(() => echoOf(fetch(own)))
   assert.deepEqual([headers['tx_xid'], headers['baggage']], ['x:1:2', 'business-key=order-42'])
@@ -55,10 +56,6 @@ test('only a trusted origin gets the context, and any other is logged once', asy
     assert.doesNotMatch(JSON.stringify(await inPurchase(() => echoOf(fetch(input)))), anyContext)
   }
   assert.equal(shop.spans().length, 3)
-  assert.deepEqual(
-    shop.logs.map(({ message }) => message.includes(`"${bank}"`)),
-    [true],
-  )
 })
 
 test('a redirect carries the context only as far as it is trusted', async (t) => {
@@ -137,7 +134,7 @@ test('the plain fetch returns when the applications have stopped, in any order',
 
 test('an origin matches by scheme, whole labels and port', () => {
   const origins = ['http://Stock:8080', 'https://*.shop.internal', 'http://[::1]:*', 'http://a:80/']
-  const isTrusted = parseOrigins(origins, (message) => new Error(message))
+  const isTrusted = parseOrigins('origins', origins, (message) => new Error(message))
   const trusted = ['http://stock:8080/x', 'https://a.b.shop.internal', 'http://[::1]:5', 'http://a']
   const others = [
     'https://stock:8080',
@@ -152,7 +149,10 @@ test('an origin matches by scheme, whole labels and port', () => {
     trusted,
   )
   for (const origin of ['stock:8080', '*', 'http://*', 'http://stock/api', 'http://a*.b', '']) {
-    assert.throws(() => parseOrigins([origin], (message) => new Error(message)), /not an origin/)
+    assert.throws(
+      () => parseOrigins('origins', [origin], (message) => new Error(message)),
+      /not an origin/,
+    )
   }
 })
 
@@ -169,3 +169,49 @@ test('a transaction rolls back after an error status that the application has no
   // This origin does not get the xid, so its failure leaves nothing to undo.
   await tx.run({ name: 'outside' }, async () => (await fetch(`${bank}/402?to=/`)).json())
 })
+
+const posts: Record<string, (url: string) => Promise<number>> = {
+  fetch: async (url) => (await fetch(url, { method: 'POST', body: 'x' })).status,
+  async 'node:http'(url) {
+    const request = httpRequest(url, { method: 'POST' }).end('x')
+    const [response] = (await once(request, 'response')) as [IncomingMessage]
+    return response.resume().statusCode!
+  },
+}
+
+for (const [name, post] of Object.entries(posts)) {
+  test(`${name} sends no write that a rollback would leave, and needs no option for that`, async (t) => {
+    const shop = await startApp(t)
+    const tx = transactions(shop.running.context)
+    const paths: string[] = []
+    const server = createServer(({ url }, response) => response.end(String(paths.push(url!))))
+    const bank = await listenUntilEnd(t, server)
+    const run = (work: () => Promise<unknown>) => tx.run({ name: 'pay' }, work)
+    // The second refusal has a connection that was kept alive.
+    for (const path of ['/v1/traces', '/api/1/envelope/']) {
+      await assert.rejects(
+        run(() => post(`${bank}/refused`)),
+        (error) => findSetteeError(error)?.code === 'SETTEE_TX_PROPAGATION',
+      )
+      await run(() => post(bank + path))
+    }
+    await run(() => tx.outside(() => post(`${bank}/outside`)))
+    propagateFetch(shop.running.context, { outsideOrigins: [bank] })
+    await run(() => post(`${bank}/declared`))
+    assert.deepEqual(paths, ['/v1/traces', '/api/1/envelope/', '/outside', '/declared'])
+  })
+
+  test(`after a failed or lost request of ${name} to a trusted origin, nothing commits`, async (t) => {
+    const { own, shop } = await startAll(t)
+    const broken = await listenUntilEnd(
+      t,
+      createServer(({ socket }) => socket.destroy()),
+    )
+    const { context } = shop.running
+    propagateFetch(context, { trustedOrigins: [own, broken] })
+    const run = (url: string) => transactions(context).run({ name }, () => post(url).catch(() => 0))
+    assert.equal(await run(own), 200)
+    await assert.rejects(run(`${own}/500?to=/`), { message: /did not report whether/ })
+    await assert.rejects(run(broken), { code: 'SETTEE_TX_ROLLED_BACK', message: /is unknown/ })
+  })
+}

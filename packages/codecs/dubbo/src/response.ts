@@ -32,6 +32,8 @@ const maxErrorTextLength = 2000
 export interface Outcome {
   readonly isException: boolean
   readonly value: unknown
+  /** Callers read them since version 2.0.2 of the protocol. */
+  readonly responseAttachments?: Readonly<Record<string, unknown>> | undefined
 }
 
 export interface DubboResponse extends RequestId, Outcome {
@@ -44,7 +46,7 @@ export interface DubboResponse extends RequestId, Outcome {
 }
 
 /**
- * Appends a frame. It has no attachments, so callers of every protocol version can read it. Throws
+ * Appends a frame. Without attachments, callers of every protocol version can read it. Throws
  * the errors of Hessian, and SETTEE_DUBBO_MESSAGE_TOO_LARGE.
  */
 export function encodeResponse(
@@ -53,17 +55,20 @@ export function encodeResponse(
   maxPayloadBytes: number,
 ): void {
   const { status, value, type } = response
+  const attachments = status === responseStatus.OK ? response.responseAttachments : undefined
+  const kindOffset = attachments === undefined ? 0 : 3
   const bodyStart = beginFrame(writer, hessian2, status, response.idHigh, response.idLow)
   const hessian = new HessianWriter(writer, 'dubbo')
   if (status !== responseStatus.OK) {
     // A character takes at most three bytes, so the text fits into any frame.
     hessian.write(String(value).slice(0, Math.min(maxErrorTextLength, maxPayloadBytes / 4)))
   } else if (type.className === 'void' || ((value ?? null) === null && isNullableJavaType(type))) {
-    hessian.write(resultKind.nothing)
+    hessian.write(resultKind.nothing + kindOffset)
   } else {
-    hessian.write(response.isException ? resultKind.exception : resultKind.value)
+    hessian.write((response.isException ? resultKind.exception : resultKind.value) + kindOffset)
     hessian.write(value, type, response.isException ? 'error' : 'result')
   }
+  if (attachments !== undefined) hessian.write(attachments, java.plain)
   endFrame(writer, bodyStart, maxPayloadBytes)
 }
 
@@ -74,20 +79,28 @@ export function readOutcome(
   frame: DubboFrame,
   type?: JavaType,
   exceptionType: JavaType = java.throwable,
+  readsAttachments = false,
 ): Outcome {
   const reader = openBody(frame)
   const kind = reader.read()
   if (typeof kind !== 'number' || !Number.isInteger(kind) || kind < 0 || kind > maxKind) {
     throw badBody('it does not begin with the kind of a result')
   }
-  if (kind % 3 === resultKind.exception)
-    return { isException: true, value: reader.read(exceptionType, 'error') }
-  if (kind % 3 === resultKind.value)
-    return { isException: false, value: reader.read(type, 'result') }
+  const isException = kind % 3 === resultKind.exception
   // The type decides what null becomes, and whether it is allowed.
-  return {
-    isException: false,
-    value: new HessianReader(encodedNull, 0, 1, 'dubbo').read(type, 'result'),
+  const valueReader =
+    kind % 3 === resultKind.nothing ? new HessianReader(encodedNull, 0, 1, 'dubbo') : reader
+  const value = isException ? reader.read(exceptionType, 'error') : valueReader.read(type, 'result')
+  if (!readsAttachments || kind < 3) return { isException, value }
+  return { isException, value, responseAttachments: readAttachments(reader) }
+}
+
+/** A Java provider may attach any object, which must not fail the call. */
+function readAttachments(reader: HessianReader): Outcome['responseAttachments'] {
+  try {
+    return reader.read(java.plain) as Outcome['responseAttachments']
+  } catch {
+    return undefined
   }
 }
 

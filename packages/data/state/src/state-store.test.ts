@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { runWithContext } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { startManualStore } from '../test/support/control-plane.ts'
 import { byteStore, locks, sequences, stateLimits, stateStore } from './index.ts'
@@ -29,6 +30,17 @@ test('a write takes effect only if its ETag or createOnly holds, and a transacti
     entries.map((entry) => entry && [entry.value, entry.etag]),
     [[2, second], undefined, [null, third]],
   )
+})
+
+test('inside a global transaction, a write is refused and a read works', async (t) => {
+  const store = stateStore((await startManualStore(t)).ctx)
+  await store.set('voucher', 'unused')
+  await runWithContext({ xid: 'host:1:2' }, async () => {
+    const refusal = { code: 'SETTEE_TX_PROPAGATION', message: /tx\.afterCommit/ }
+    await assert.rejects(store.set('voucher', 'spent'), refusal)
+    await assert.rejects(store.delete('voucher'), refusal)
+    assert.equal((await store.get('voucher'))!.value, 'unused')
+  })
 })
 
 test('applications share data only through the same prefix, in either form', async (t) => {

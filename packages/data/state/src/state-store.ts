@@ -2,6 +2,7 @@
 import type { AppContext } from '@settee/boot/internal'
 import {
   checkOptionNames,
+  findWriteRefusal,
   Literal,
   messageOf,
   numberOption,
@@ -42,7 +43,7 @@ export type StateOperation<Value> =
 
 /**
  * A write whose condition does not hold rejects with SETTEE_STATE_ETAG_MISMATCH. Writes take effect
- * immediately; they are not part of a global transaction.
+ * immediately, so inside a global transaction they reject with SETTEE_TX_PROPAGATION.
  */
 export interface StateStore<Value> {
   get(key: string): Promise<StateEntry<Value> | undefined>
@@ -96,6 +97,8 @@ function createStore<Value>({ prefix, backend }: Store, codec: Codec<Value>): St
   ): Promise<readonly string[]> {
     checkCount('operations', operations)
     if (operations.length === 0) return []
+    const refusal = findWriteRefusal('a write to a state store')
+    if (refusal !== undefined) throw refusal
     let sizeBytes = 0
     const writes = operations.map((operation) => {
       const write = toWrite(operation, prefix, codec)

@@ -17,3 +17,11 @@ export { findMessageStore, flagNamesOf, type InternalModuleInstance } from './sy
 export { checkContext } from './check-context.ts'
 export { checkFormatVersion, newestFormatVersion, readFormatVersion } from './format-version.ts'
 export type { FormatVersionSource } from './format-version.ts'
+export { addReport } from './propagation/http.ts'
+export { holdResponse } from './propagation/joined-response.ts'
+export {
+  isSafeMethod,
+  originRules,
+  watchOutgoingRequests,
+} from './propagation/outgoing-requests.ts'
+export { joinRequest, type JoinedRequest } from './propagation/request-context.ts'

@@ -47,6 +47,7 @@ export function GlobalTransaction(options: GlobalTransactionOptions = {}): Async
     checkMethod('@GlobalTransaction', prototype, key, descriptor)
     injectProperty(prototype, transactionsKey, SETTEE_TRANSACTIONS)
     const methodName = nameOf(prototype, key)
+    checkReturnsResult(prototype, key, options)
     const runOptions = { ...options, name: options.name ?? methodName }
     wrapMethod<Tx>(
       descriptor,
@@ -55,6 +56,26 @@ export function GlobalTransaction(options: GlobalTransactionOptions = {}): Async
       (tx, work) => tx.run(runOptions, work),
     )
   }
+}
+
+/** Nest stores a route's parameters under `TYPE:INDEX`, and 1 is the type of `@Res()`. */
+const responseParameter = /^1:/
+
+/** A route that responds by itself would report success before a commit that can still fail. */
+function checkReturnsResult(
+  prototype: object,
+  key: string | symbol,
+  { propagation = 'REQUIRED' }: GlobalTransactionOptions,
+): void {
+  if (propagation !== 'REQUIRED' && propagation !== 'REQUIRES_NEW') return
+  const read = (name: string): unknown => Reflect.getMetadata(name, prototype.constructor, key)
+  const hasResponse = Object.keys(read('__routeArguments__') ?? {}).some((name) =>
+    responseParameter.test(name),
+  )
+  if (!hasResponse || read('__responsePassthrough__') === true) return
+  throw badDecorator(
+    `@GlobalTransaction on "${nameOf(prototype, key)}" commits after the method has returned, so a response through @Res() could report success before a rollback; return the result, and use @Res({ passthrough: true }) for headers and cookies`,
+  )
 }
 
 /** The options of {@link Limit}. */

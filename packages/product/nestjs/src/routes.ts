@@ -17,10 +17,15 @@ import {
   isTrusted,
   NodeExchange,
 } from '@settee/http/internal/route'
-import type { Adapter, AdapterOptions, ErrorResponse } from '@settee/http/internal/route'
+import type {
+  Adapter,
+  AdapterOptions,
+  ErrorResponse,
+  RouteRequest,
+} from '@settee/http/internal/route'
 import { callWithContext, findSetteeError, runWithContext } from '@settee/kit/internal'
 import { concat, defer, ignoreElements, throwError } from 'rxjs'
-import { declareTrust, type MethodKey } from './declarations.ts'
+import { declarationsOf, declareTrust, type MethodKey } from './declarations.ts'
 import { nestError } from './errors.ts'
 
 /** The options that the adapters for Fastify, Express and Hono also have. */
@@ -71,7 +76,7 @@ const wrappers = new WeakSet<Handler>()
 /** Call it before Nest registers the routes, because each route copies the global enhancers. */
 export function connectRoutes(
   adapter: Adapter,
-  { trustsCaller = false }: HttpOptions,
+  { trustsCaller }: HttpOptions,
   server: AbstractHttpAdapter,
   config: ApplicationConfig,
   mount: ConsoleMount | undefined,
@@ -110,9 +115,9 @@ export function connectRoutes(
     server.use(begin)
   }
   // Nest runs the first guard first, and the first filter only if no other filter matches.
-  config.getGlobalGuards().unshift(createLimitGuard(server))
+  config.getGlobalGuards().unshift(createLimitGuard(server, trustsCaller === undefined))
   config.getGlobalFilters().unshift(new SetteeErrorFilter(server))
-  if (trustsCaller !== false)
+  if (trustsCaller !== undefined && trustsCaller !== false)
     config.getGlobalInterceptors().unshift(createTrustInterceptor(trustsCaller))
 }
 
@@ -147,13 +152,15 @@ export function prepareExpressRoutes({ routes }: Adapter, server: AbstractHttpAd
   }
 }
 
-function createLimitGuard(server: AbstractHttpAdapter): CanActivate {
+/** @param refusesXid whether only `@TrustsCaller` can make a route join the caller's transaction. */
+function createLimitGuard(server: AbstractHttpAdapter, refusesXid: boolean): CanActivate {
   return {
     canActivate(context) {
       const served = exchangeOf(context)?.request
       if (served === undefined) return true
       const request = context.getArgByIndex<PlatformRequest>(0)
       served.setPattern(request.routeOptions?.url ?? String(request.route?.path))
+      if (refusesXid) checkJoins(context, served)
       return new Promise((resolve, reject) => {
         served.admit(request.params, (refusal) => {
           if (refusal !== undefined)
@@ -165,6 +172,16 @@ function createLimitGuard(server: AbstractHttpAdapter): CanActivate {
       })
     },
   }
+}
+
+/** Refuses a request whose writes would stay after the rollback of its caller's transaction. */
+function checkJoins(context: ExecutionContext, served: RouteRequest): void {
+  if (!served.ignoresXid) return
+  const { prototype } = context.getClass() as { prototype: Record<MethodKey, unknown> }
+  const isDeclared = declarationsOf(prototype).trustedKeys.some(
+    (key) => key === undefined || prototype[key] === context.getHandler(),
+  )
+  if (!isDeclared) throw served.findUnjoinedRefusal()!
 }
 
 /** Whether the handler has `@Sse`. */
@@ -242,7 +259,10 @@ function createTrustInterceptor(trustsCaller: HttpOptions['trustsCaller']): Nest
           '@TrustsCaller cannot reach Settee, so the handler did not run; import SetteeModule.forRoot()',
         )
       }
-      if (!isTrusted(trustsCaller, context.getArgByIndex<never>(0))) return next.handle()
+      if (!isTrusted(trustsCaller, context.getArgByIndex<never>(0))) {
+        checkJoins(context, exchange.request)
+        return next.handle()
+      }
       exchange.trustCaller()
       const { request } = exchange
       const results = runWithContext(request.context, () => next.handle())

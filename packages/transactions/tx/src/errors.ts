@@ -60,6 +60,11 @@ export const txErrors = {
     retryable: true,
     summary: 'The coordinator could not be reached in time; nothing was sent.',
   },
+  SETTEE_TX_TIMEOUT: {
+    retryable: true,
+    summary:
+      'The timeout of the global transaction or of the request had passed; nothing was sent.',
+  },
   SETTEE_TX_REGISTRATION_REFUSED: {
     retryable: false,
     summary: 'The coordinator does not accept this application.',

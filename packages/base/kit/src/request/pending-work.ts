@@ -9,7 +9,7 @@
 import { findSetteeError, messageOf } from '../errors.ts'
 import { systemClock } from '../time/clock.ts'
 import { currentContext, type RequestContext } from './context.ts'
-import { tolerateRefusal } from './tolerated-refusals.ts'
+import { noteAwaited } from './tolerated-refusals.ts'
 import {
   isConflict,
   missingAwaitAdvice,
@@ -121,7 +121,8 @@ export class PendingWork {
   /** Whether `finish` has nothing to wait for or to report. */
   get isEmpty(): boolean {
     const { scope } = this
-    return this.#names.size === 0 && !this.#failures?.size && !scope?.doomedBy && !scope?.checks
+    const isSettled = !scope?.doomedBy && !scope?.checks && !scope?.hasRefused
+    return this.#names.size === 0 && !this.#failures?.size && isSettled
   }
 
   trackFailure(message: string): () => void {
@@ -170,7 +171,9 @@ export class PendingWork {
       // Unlike a turn of the event loop, this wait lets no I/O delay the commit.
       await new Promise(afterMicrotasks)
       await new Promise(afterMicrotasks)
-      if (this.#names.size > 0 || this.#trackedCount > trackedCount) await this.#awaitStatements()
+      // Node reports an unhandled refusal only at the end of the turn.
+      if (this.#names.size > 0 || this.#trackedCount > trackedCount || scope.hasRefused)
+        await this.#awaitStatements()
       if (this.#names.size > 0 || scope.missingAwait !== undefined) throw fail(this.#describe())
       const failure = this.#failures?.values().next().value
       if (failure !== undefined) throw fail(failure.message)
@@ -195,9 +198,10 @@ export class PendingWork {
     const { scope } = this
     if (scope === undefined || scope.state === 'failed') return this.#failing
     scope.end('failed')
+    noteAwaited(error)
     scope.whole.fail('a function that had joined it', error)
     if (scope.owner !== undefined || (!scope.doomedBy && !scope.checks)) return undefined
-    return (this.#failing = vetoIfDoomed(scope, error))
+    return (this.#failing = vetoIfDoomed(scope, error).then(() => (this.#failing = undefined)))
   }
 
   #remove(tracked: Promise<unknown>, isStatement: boolean): void {
@@ -210,9 +214,8 @@ export class PendingWork {
     const { scope } = this
     if (scope === undefined) return
     if (isConflict(error)) scope.hasConflict = true
-    if (scope.state === 'open') return
     const refusal = findSetteeError(error)
-    if (refusal?.code.startsWith('SETTEE_TX_')) tolerateRefusal(refusal)
+    if (refusal?.code.startsWith('SETTEE_TX_')) scope.noteRefusal(name, refusal)
     if (scope.state !== 'closing' || readingStatement.test(name)) return
     // The transaction must not commit without a write that has failed before it could register.
     scope.missingAwait = name

@@ -9,21 +9,32 @@
 import { errorsWithin, messageOf } from '../errors.ts'
 import { processLogger } from '../telemetry/logger.ts'
 
-const refusals = new WeakSet<object>()
+type OnUnhandled = () => void
+
+const refusals = new WeakMap<object, OnUnhandled>()
 /** Some ORMs throw an error of their own, which has only the message of the refusal. */
-const recentMessages = new Set<string>()
+const recentMessages = new Map<string, OnUnhandled>()
 const maxRecentMessages = 1000
+const awaitedErrors = new WeakSet<object>()
 const fatalEvents: ReadonlySet<unknown> = new Set(['unhandledRejection', 'uncaughtException'])
 let isInstalled = false
 
 /** If nobody handles `refusal`, or an error that wraps it, it only becomes a warning. */
-export function tolerateRefusal<Refusal extends Error>(refusal: Refusal): Refusal {
+export function tolerateRefusal<Refusal extends Error>(
+  refusal: Refusal,
+  onUnhandled: OnUnhandled = () => {},
+): Refusal {
   if (!isInstalled) install()
-  refusals.add(refusal)
-  recentMessages.add(refusal.message)
+  refusals.set(refusal, onUnhandled)
+  recentMessages.set(refusal.message, onUnhandled)
   if (recentMessages.size > maxRecentMessages)
-    recentMessages.delete(recentMessages.values().next().value!)
+    recentMessages.delete(recentMessages.keys().next().value!)
   return refusal
+}
+
+/** The function of a transaction has failed with `error`, so it is as fatal as any other. */
+export function noteAwaited(error: unknown): void {
+  if (isInstalled && Object(error) === error) awaitedErrors.add(error as object)
 }
 
 function install(): void {
@@ -31,16 +42,20 @@ function install(): void {
   const log = processLogger.component('tx')
   const emit = process.emit.bind(process) as (...args: unknown[]) => boolean
   const emitUnlessTolerated = (...args: unknown[]): boolean => {
-    if (!fatalEvents.has(args[0]) || !isTolerated(args[1])) return emit(...args)
+    const onUnhandled = fatalEvents.has(args[0]) ? findTolerated(args[1]) : undefined
+    if (onUnhandled === undefined) return emit(...args)
+    onUnhandled()
     log.warn(args[1])
     return true
   }
   process.emit = emitUnlessTolerated as typeof process.emit
 }
 
-function isTolerated(error: unknown): boolean {
-  const errors = errorsWithin(error)
-  if (errors.keys().some((one) => refusals.has(one as object))) return true
+function findTolerated(error: unknown): OnUnhandled | undefined {
+  const errors = [...errorsWithin(error).keys()] as object[]
+  if (errors.some((one) => awaitedErrors.has(one))) return undefined
+  const refusal = errors.find((one) => refusals.has(one))
+  if (refusal !== undefined) return refusals.get(refusal)
   const text = messageOf(error)
-  return recentMessages.values().some((message) => text.includes(message))
+  return recentMessages.entries().find(([message]) => text.includes(message))?.[1]
 }

@@ -24,10 +24,14 @@ export interface ScopeCoordinator {
   veto(xid: string, reason: string): Promise<boolean>
 }
 
+/** The header or attachment of a response that has the {@link callReport}. @format */
+export const reportHeader = 'settee-tx'
+
 /** What a called service tells its caller, as words that are separated by commas. @format */
 export const callReport = {
   /** The call has left nothing in the transaction. */
   clean: 'clean',
+  written: 'written',
   /** The call has met a global lock, so the transaction may succeed if it runs again. */
   conflict: 'conflict',
 } as const
@@ -74,6 +78,11 @@ export class ScopePart {
   /** Whether it has written, or has made any call that carries the xid. */
   get hasEffects(): boolean {
     return this.#hasCalled || this.hasWritten
+  }
+
+  /** What the function of this part has thrown. */
+  get error(): unknown {
+    return this.#failure?.error
   }
 
   /** Whether this part or one around it has failed. */
@@ -166,6 +175,7 @@ export class TransactionScope {
   hasConflict = false
   /** Whether the latest registration was refused for a lock. Its statement may still try again. */
   isLockRefused = false
+  hasRefused = false
   checks: Map<unknown, ScopeCheck> | undefined
 
   /** @param context the context in which the function will run. It must not be shared yet. */
@@ -221,16 +231,26 @@ export class TransactionScope {
     this.missingAwait ??= name
   }
 
+  /**
+   * Settee has refused work, which may have only inherited the context. If nobody handles the
+   * refusal, the process goes on, and the transaction does not commit without that work.
+   */
+  noteRefusal<Refusal extends Error>(name: string, refusal: Refusal): Refusal {
+    this.hasRefused = true
+    return tolerateRefusal(refusal, () => this.noteMissingAwait(name))
+  }
+
   end(state: 'returned' | 'failed'): void {
     this.state = state
     this.hasEnded = true
   }
 
   /** What to tell the caller when the scope has ended; see {@link callReport}. */
-  reportOf(error?: unknown): string {
-    const words: string[] = this.whole.hasWritten || this.doomedBy ? [] : [callReport.clean]
-    if (error !== undefined && this.hasMetConflict(error)) words.push(callReport.conflict)
-    return words.join(',')
+  get report(): string {
+    const isClean = this.hasEnded && !this.whole.hasWritten && this.doomedBy === undefined
+    const report = isClean ? callReport.clean : callReport.written
+    const hasConflict = this.state === 'failed' && this.hasMetConflict(this.whole.error)
+    return hasConflict ? `${report},${callReport.conflict}` : report
   }
 }
 

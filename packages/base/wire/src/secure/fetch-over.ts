@@ -9,6 +9,7 @@ import { Readable } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
 import { messageOf } from '@settee/kit/internal'
 import { wireError } from '../errors.ts'
+import { callOutsideTransaction } from '@settee/kit/internal'
 import type { Admission, AdmissionRequest } from '../admission.ts'
 import { readBody } from '../read-body.ts'
 
@@ -38,7 +39,7 @@ export async function fetchOver(
   { body, ...init }: AdmissionRequest,
   maxBytes: number = maxResponseBytes,
 ): Promise<Response> {
-  const clientRequest = request(url, { ...init, agent })
+  const clientRequest = callOutsideTransaction(() => request(url, { ...init, agent }))
   try {
     clientRequest.on('error', () => {}).end(body)
     const [response] = (await once(clientRequest, 'response')) as [IncomingMessage]

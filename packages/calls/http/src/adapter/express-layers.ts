@@ -20,7 +20,13 @@ interface RoutedRequest extends IncomingMessage {
 /** A middleware, a mounted router, a route, or one handler of a route. */
 interface Layer {
   readonly handle: (request: RoutedRequest, response: ServerResponse, next: Next) => unknown
-  readonly route?: { readonly path: unknown; readonly methods: Readonly<Record<string, boolean>> }
+  readonly route?: {
+    readonly path: unknown
+    readonly methods: Readonly<Record<string, boolean>>
+    readonly stack: readonly Layer[]
+  }
+  /** Of a route's handler, in lower case; undefined for all methods. */
+  readonly method?: string | undefined
   /** True for a middleware without a path. */
   readonly slash: boolean
   /** The path that the layer was added with; since Express 5.3. */
@@ -55,7 +61,9 @@ export function wrapLayers(anyLayer: object): void {
           handleRequest.call(this, request, response, next),
         )
       } else if ('method' in this) {
-        handleRequest.call(watchedLayerOf(this), request, response, next)
+        const refusal = this === exchange.handlerLayer && exchange.request.findUnjoinedRefusal()
+        if (refusal) exchange.sendError(refusal)
+        else handleRequest.call(watchedLayerOf(this), request, response, next)
       } else {
         const leave = this.slash ? next : enterMount(this, exchange, request, next)
         exchange.callHandler(() => handleRequest.call(this, request, response, leave))
@@ -73,7 +81,7 @@ export function wrapLayers(anyLayer: object): void {
 }
 
 function enterRoute(
-  { path, methods }: NonNullable<Layer['route']>,
+  { path, methods, stack }: NonNullable<Layer['route']>,
   exchange: ExpressExchange,
   { params }: RoutedRequest,
   dispatch: () => void,
@@ -83,10 +91,19 @@ function enterRoute(
   if (method === 'HEAD' && !(methods['get'] ?? methods['head'] ?? methods['_all']))
     return dispatch()
   const { mount, request } = exchange
+  if (request.ignoresXid && !exchange.mayIgnoreXid)
+    exchange.handlerLayer = findHandler(stack, method)
   request.setPattern(mount === undefined ? String(path) : joinPaths(mount.pattern, String(path)))
   request.admit(mount === undefined ? params : { ...mount.params, ...params }, (refusal) =>
     refusal === undefined ? dispatch() : exchange.sendError(refusal),
   )
+}
+
+function findHandler(stack: readonly Layer[], method: string): Layer | undefined {
+  const name = method.toLowerCase()
+  const layer = stack.findLast((one) => (one.method ?? name) === name && one.handle.length < 4)
+  // A route such as `app.all('/internal/*path', trustsCaller)` only prepares the following ones.
+  return layer?.handle.name === 'trustsCaller' ? undefined : layer
 }
 
 /** Adds the path of a layer to the patterns of the routes below it. Returns the `next` that undoes this. */

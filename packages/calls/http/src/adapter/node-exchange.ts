@@ -3,7 +3,9 @@
  * from a callback. The request ends when the response has closed and the handlers have ended.
  */
 import type { ServerResponse } from 'node:http'
+import { holdResponse, sendJson } from '@settee/boot/internal'
 import { callWithContext, currentContext, servedRequest, type Timer } from '@settee/kit/internal'
+import { describesContent } from '../route/error-response.ts'
 import { abortedStatus, type RouteRequest } from '../route/route-request.ts'
 import type { Adapter } from './options.ts'
 import { onResponseClosed } from './response-close.ts'
@@ -39,10 +41,30 @@ export class NodeExchange {
     this.#isTrusted = true
     const { request } = this
     request.trustCaller()
+    if (request.context.xid !== undefined)
+      holdResponse(this.#response, request, (error) => this.sendError(error))
     if (request.context.xid === undefined && request.context.baggage === undefined) return true
     this.#hasCallerContext = true
     this.#bindBodyEvents()
     return true
+  }
+
+  /**
+   * Answers with an error in place of the response that the handler has prepared.
+   * @internal
+   */
+  sendError(error: unknown): void {
+    const { status, headers, body } = this.request.fail(error)
+    const response = this.#response
+    if (response.writableEnded) return
+    // The response has begun, so only closing the connection can signal the error.
+    if (response.headersSent) return void response.destroy()
+    for (const name of response.getHeaderNames()) {
+      if (describesContent(name)) response.removeHeader(name)
+    }
+    for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
+    response.statusCode = status
+    sendJson(response, body)
   }
 
   /**

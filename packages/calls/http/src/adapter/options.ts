@@ -1,5 +1,10 @@
 /** The options that the adapters of all frameworks have in common. */
-import { answerActuator, bootError, type AppContext } from '@settee/boot/internal'
+import {
+  answerActuator,
+  bootError,
+  watchOutgoingRequests,
+  type AppContext,
+} from '@settee/boot/internal'
 import {
   checkOptionNames,
   durationRange,
@@ -39,8 +44,9 @@ export interface AdapterOptions<Request> {
   /** The context of a running application: `(await app.start(…)).context`. */
   readonly context: AppContext
   /**
-   * Whether all routes accept the caller's xid, baggage and idempotency key. Default false, because
-   * a route may be public; single routes can opt in.
+   * Whether all routes accept the caller's xid, baggage and idempotency key. By default not, because
+   * a route may be public; single routes can opt in. A route that does not accept an xid refuses
+   * a request that has one, except for GET, HEAD and OPTIONS, unless you write `false`.
    */
   readonly trustsCaller?: TrustsCaller<Request>
   /**
@@ -105,6 +111,7 @@ export function createAdapter(functionName: string, options: AdapterOptions<neve
     badOption,
   )
   warnOfIgnoredSettings(ctx)
+  watchOutgoingRequests()
   if (fetch !== undefined) propagateFetch(ctx, fetch)
   return {
     routes: routesOf(ctx),

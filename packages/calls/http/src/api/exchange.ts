@@ -6,7 +6,7 @@
  * The limits come after authentication, so that strangers cannot use up the quota of a route.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { bootError, type AppContext } from '@settee/boot/internal'
+import { bootError, holdResponse, type AppContext } from '@settee/boot/internal'
 import { causesOf, checkQuietly, runWithContext, type SetteeError } from '@settee/kit/internal'
 import { formatAddress } from '@settee/wire/internal'
 import type { ErrorResponse, RouteRequest } from '../route/index.ts'
@@ -108,7 +108,7 @@ export class Exchange {
         status: 401,
       })
     }
-    if (served.options.trustsCaller === true) request.trustCaller()
+    this.#join(served.options.trustsCaller)
     request.context = { ...request.context, deadlineMs }
     const maxBodyBytes = method.maxBodyBytes ?? settings['max-body']
     const value = await runWithContext(request.context, () =>
@@ -127,6 +127,14 @@ export class Exchange {
     const checked = await checkQuietly(method.responseSchema, result, 'result')
     if (checked.problem !== undefined) throw new Error(checked.problem)
     return writeJson(checked.value)
+  }
+
+  #join(trustsCaller: boolean | undefined): void {
+    const { request, response } = this.#options
+    if (trustsCaller === true) request.trustCaller()
+    const refusal = trustsCaller === false ? undefined : request.findUnjoinedRefusal()
+    if (refusal !== undefined) throw refusal
+    if (request.context.xid !== undefined) holdResponse(response, request, () => response.destroy())
   }
 
   /** Responds with the status of an error. It logs a failure of the server even after a response. */

@@ -4,7 +4,13 @@
  *     begin ─► admit ─► the handler, in `context` ─► checkAwaited ─► response ─► end
  *                └────────────────┴──────── fail ─────────┴───────────▲
  */
-import { bootError, joinCaller, type AppContext, type IncomingRequest } from '@settee/boot/internal'
+import {
+  bootError,
+  isSafeMethod,
+  joinRequest,
+  type AppContext,
+  type JoinedRequest,
+} from '@settee/boot/internal'
 import {
   callWithContext,
   causesOf,
@@ -91,7 +97,7 @@ export class RouteRequest {
   #span: Span | undefined
   #route: Route | undefined
   /** Defined if the caller is trusted. */
-  #caller: IncomingRequest | undefined
+  #caller: JoinedRequest | undefined
   #admittedRoute: Route | undefined
   #onAdmission: OnAdmission | undefined
   #permit: PromiseWithResolvers<void> | undefined
@@ -135,7 +141,7 @@ export class RouteRequest {
       this.#span !== undefined &&
       (caller === undefined || (caller.isSampled === this.#span.isSampled && caller.baggage === ''))
     if (!isComplete) this.#span = this.#routes.ctx.tracer.open('server', this.#name, caller)
-    this.#caller = joinCaller(headers, trace, this.#span)
+    this.#caller = joinRequest(headers, trace, this.#span)
     this.context = { ...this.context, ...this.#caller.context }
   }
 
@@ -225,6 +231,40 @@ export class RouteRequest {
     return this.#caller?.context.xid === undefined ? undefined : this.#caller.finish()
   }
 
+  /**
+   * Call this before any response ends; see `JoinedRequest.settle`.
+   * @internal
+   */
+  settle(status: number): Promise<void> | undefined {
+    return this.#caller?.settle(status, this.#error)
+  }
+
+  /** @internal */
+  report(): string {
+    return this.#caller!.report()
+  }
+
+  /**
+   * Call this before the handler, unless the application has written `trustsCaller: false`. Returns
+   * an error if the handler would write outside the caller's global transaction.
+   * @internal
+   */
+  findUnjoinedRefusal(): Error | undefined {
+    if (!this.ignoresXid) return undefined
+    const message = `the route "${this.#name}" does not join the caller's global transaction, so a rollback would not undo its work; if only your own services can reach it, give it trustsCaller. Otherwise send the request in tx.outside()`
+    this.#reportIgnoredXid()
+    return bootError('SETTEE_HTTP_BAD_REQUEST', message, { status: 400 })
+  }
+
+  /**
+   * Whether the request may write, and has an xid that has not been accepted.
+   * @internal
+   */
+  get ignoresXid(): boolean {
+    const { headers, method } = this.#head
+    return this.#caller === undefined && Boolean(headers['tx_xid']) && !isSafeMethod(method)
+  }
+
   /** Records an error that somebody else answers, for the span and the guard. */
   recordError(thrown: unknown): void {
     this.#error = thrown
@@ -251,12 +291,22 @@ export class RouteRequest {
     this.#hasEnded = true
     this.#endSpan(status)
     this.#release(this.#outcomeOf(status))
-    if (status >= 400) return
-    // The handler has sent its response in a way that the adapter could not hold back.
-    this.checkAwaited()?.catch(this.#routes.log.error)
-    if (this.#caller === undefined && this.#head.headers['tx_xid'] !== undefined) {
+    // The handler may have sent its response in a way that the adapter could not hold back.
+    this.settle(status)?.catch(this.#routes.log.error)
+    // A request that should only read has run without its xid.
+    const hasXid = this.#head.headers['tx_xid'] !== undefined
+    if (hasXid && status < 400 && this.#caller === undefined && !this.ignoresXid)
       this.#reportIgnoredXid()
-    }
+  }
+
+  /** Anybody can send the header, so only the first request of a route is logged. */
+  #reportIgnoredXid(): void {
+    const route = this.#route
+    if (route === undefined || route.hasReportedIgnoredXid) return
+    route.hasReportedIgnoredXid = true
+    this.#routes.log.warn(
+      `the route "${route.name}" got a request with an xid, but does not join the caller's global transaction; if only your own services can reach the route, give it trustsCaller`,
+    )
   }
 
   #onRefusal(refusal: Error): void {
@@ -303,15 +353,6 @@ export class RouteRequest {
     const code = findSetteeError(this.#error)?.code
     if (code !== undefined) span.set('error.type', code)
     span.end()
-  }
-
-  #reportIgnoredXid(): void {
-    const route = this.#route
-    if (route === undefined || route.hasReportedIgnoredXid) return
-    route.hasReportedIgnoredXid = true
-    this.#routes.log.warn(
-      `the route "${route.name}" ignored the xid of a request, so its work was not part of the caller's global transaction; if only your own services can reach the route, give it trustsCaller`,
-    )
   }
 }
 

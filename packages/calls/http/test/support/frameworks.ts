@@ -86,7 +86,9 @@ const withExpress: Framework = {
     app.use(
       forExpress.setteeExpress({
         ...options,
-        trustsCaller: (request: express.Request) => request.get(trustedHeader ?? '-') !== undefined,
+        ...(trustedHeader && {
+          trustsCaller: (request: express.Request) => request.get(trustedHeader) !== undefined,
+        }),
       }),
     )
     app.use(express.json(), (request, _response, next) =>
@@ -117,7 +119,9 @@ const withHono: Framework = {
     app.use(
       forHono.setteeHono({
         ...options,
-        trustsCaller: ({ req }) => req.header(trustedHeader ?? '-') !== undefined,
+        ...(trustedHeader && {
+          trustsCaller: ({ req }) => req.header(trustedHeader) !== undefined,
+        }),
       }),
     )
     if (hasErrorHandler) {

@@ -41,7 +41,14 @@ import {
   messageRange,
   rpcError,
 } from '../errors.ts'
-import { cancelTemplate, errorHeader, proofHeader, RemoteFailure, xidHeader } from './protocol.ts'
+import {
+  cancelTemplate,
+  errorHeader,
+  proofHeader,
+  RemoteFailure,
+  transactionHeader,
+  xidHeader,
+} from './protocol.ts'
 
 /** What a call needs to know of its method. */
 type MeasuredMethod = Pick<CalledMethod, 'where'> & Partial<Pick<CalledMethod, 'metrics'>>
@@ -52,6 +59,7 @@ export class ClientCall extends BoltCall implements OutgoingCall {
   readonly timeoutMs: number
   content: unknown
   proof: string | undefined
+  report: string | undefined
   readonly #context: CallContext
   readonly #method: MeasuredMethod
   /** Resolves the promise that waits for the response. */
@@ -116,7 +124,9 @@ export class ClientCall extends BoltCall implements OutgoingCall {
   onAnswer(frame: BoltFrame): void {
     this.#health?.onAnswer()
     if (frame.status !== responseStatus.SUCCESS) return this.#refuse(frame)
-    const hasFailed = frame.headerStart !== frame.contentStart && isFailure(frame)
+    const hasHeaders = frame.headerStart !== frame.contentStart
+    const hasFailed = hasHeaders && isFailure(frame)
+    if (hasHeaders) this.report = responseHeaders.name(transactionHeader)
     const errorJson = hasFailed ? responseHeaders.text(errorHeader) : undefined
     if (hasFailed && frame.codec !== codecId.hessian2) {
       const message = readMessageText(frame)
@@ -217,8 +227,8 @@ function toRefusalError(status: number, text: string): SetteeError {
   return rpcError(code, `the provider answered ${name}: ${text}`)
 }
 
-/** Successful responses from Settee providers have no headers, so this reader is rarely used. */
-const responseHeaders = new HeaderReader([sofaHeader.responseError, errorHeader])
+/** Most successful responses have no headers, so this reader is rarely used. */
+const responseHeaders = new HeaderReader([sofaHeader.responseError, errorHeader, transactionHeader])
 
 function isFailure(frame: BoltFrame): boolean {
   responseHeaders.load(frame)

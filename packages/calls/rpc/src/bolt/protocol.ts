@@ -7,6 +7,7 @@
  *     new_rpc_trace_context  position in the trace, as SOFATracer writes it
  *     rpc_req_baggage.NAME   baggage, as SOFARPC sends it
  *     settee-caller          proof of the caller's token; settee-forwarded-caller is set by a gateway
+ *     settee-tx              on a response: what the call has done in the transaction (`callReport`)
  *     settee_error           on a failure: {"code", "retryable", "details"} of the typed error, its
  *                            HTTP "status" if it declares one, "isPassedOn" if the failure came from
  *                            a call that the handler made, and "isDeclined" if the call has had no
@@ -27,12 +28,18 @@ import {
   type HeaderKey,
   type RequestTemplate,
 } from '@settee/bolt/internal'
-import { callerProofHeader, forwardedCallerHeader, type SetteeError } from '@settee/kit/internal'
+import {
+  reportHeader,
+  callerProofHeader,
+  forwardedCallerHeader,
+  type SetteeError,
+} from '@settee/kit/internal'
 import type { ProtoMessage } from '../proto/message.ts'
 
 export const xidHeader: HeaderKey = createHeaderKey('TX_XID')
 export const proofHeader: HeaderKey = createHeaderKey(callerProofHeader)
 export const forwardedHeader: HeaderKey = createHeaderKey(forwardedCallerHeader)
+export const transactionHeader: HeaderKey = createHeaderKey(reportHeader)
 export const errorHeader: HeaderKey = createHeaderKey('settee_error')
 
 export const cancelClass = 'settee.rpc.Cancel'

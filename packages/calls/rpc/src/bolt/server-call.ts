@@ -35,7 +35,13 @@ import {
   type CallConnection,
   type Refusal,
 } from '../server/server-call.ts'
-import { errorHeader, forwardedHeader, proofHeader, xidHeader } from './protocol.ts'
+import {
+  errorHeader,
+  forwardedHeader,
+  proofHeader,
+  transactionHeader,
+  xidHeader,
+} from './protocol.ts'
 import type { ResponseFormat } from './response-format.ts'
 
 export interface BoltCaller extends CallConnection {
@@ -129,6 +135,8 @@ export class BoltServerCall extends ServerCall implements BoltAnswer {
 
   writeHeaders(encoder: FrameEncoder): void {
     if (this.#failureHeader !== undefined) encoder.header(errorHeader, this.#failureHeader)
+    const { report } = this
+    if (report !== undefined) encoder.header(transactionHeader, report)
   }
 
   closeConnection(reason: SetteeError): void {

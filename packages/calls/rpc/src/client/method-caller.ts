@@ -10,6 +10,7 @@
 import {
   backoffMs,
   currentContext,
+  currentPart,
   durationOrZeroRange,
   hasResponseStream,
   isSetteeError,
@@ -47,6 +48,7 @@ import { countRetries, describeCall, MethodMetrics } from '../metrics.ts'
 import type { Route } from '../routing/router.ts'
 import type { Endpoint } from './endpoint.ts'
 import { copyIfData, HeldRequest, snapshotRequest } from './held-request.ts'
+import { followJoinedCall } from './joined-call.ts'
 import { applyOptions, checkCallOptions, recordFailedAttempt } from './logical-call.ts'
 import type { CallOptions, LogicalCall } from './logical-call.ts'
 import type { MethodRouting } from './method-routing.ts'
@@ -303,7 +305,9 @@ export class MethodCaller implements CalledMethod {
         const pauseMs = isResent ? 0 : backoffMs(failures, backoff, random)
         const isLastAttempt =
           failures >= maxAttempts || clock.monotonic() + pauseMs >= logicalCall.deadlineMs
-        if (isLastAttempt || !this.#mayRetry(error, isResent)) {
+        // The failed attempt may have written, so its transaction can no longer commit.
+        const isDoomed = currentPart(logicalCall.context)?.scope.doomedBy !== undefined
+        if (isLastAttempt || isDoomed || !this.#mayRetry(error, isResent)) {
           if (method.isIdempotent) markRetries(logicalCall.context)
           throw error
         }
@@ -429,7 +433,10 @@ export class MethodCaller implements CalledMethod {
     const timeoutMs = Math.ceil(deadlineMs - nowMs)
     if (!(timeoutMs > 0)) return new UnsentCall(deadlinePassedError(this.where))
     if (!transport.isOpen) return new UnsentCall(connectionClosedError(this.where, endpoint))
-    return transport.call(this, provider, request, context, { timeoutMs, nowMs })
+    const call = transport.call(this, provider, request, context, { timeoutMs, nowMs })
+    const part = context.xid === undefined ? undefined : currentPart(context)
+    if (part !== undefined) followJoinedCall(part, this.where, call)
+    return call
   }
 }
 

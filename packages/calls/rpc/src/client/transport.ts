@@ -73,6 +73,8 @@ export interface OutgoingCall {
   readonly response: Promise<unknown>
   /** Whether the provider may have received the call. */
   readonly wasSent: boolean
+  /** What the provider has done in the caller's transaction; see `callReport` of kit. */
+  readonly report?: string | undefined
 }
 
 /** An attempt that has failed before anything was sent. */

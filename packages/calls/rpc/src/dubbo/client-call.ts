@@ -21,7 +21,7 @@ import type { JavaSignature } from '../java/method.ts'
 import { findJavaSignature } from '../java/signature.ts'
 import { put, writeContext } from './context.ts'
 import { fromJavaException } from './exceptions.ts'
-import { descriptorOf, genericParameters, isGenericName } from './protocol.ts'
+import { descriptorOf, genericParameters, isGenericName, reportKeyOf } from './protocol.ts'
 
 /** The parameters of `$invoke`, such that `$class` in a user's data does not name a Java class. */
 const plainParameters = genericParameters.with(2, java.array(java.plain))
@@ -65,6 +65,7 @@ export class DubboClientCall extends DubboCall implements OutgoingCall {
   readonly timeoutMs: number
   /** The token that the provider demands. */
   token: string | undefined
+  report: string | undefined
   readonly #method: DubboMethod
   readonly #request: unknown
   readonly #context: CallContext
@@ -133,11 +134,14 @@ export class DubboClientCall extends DubboCall implements OutgoingCall {
     const { signature, called } = this.#method
     this.#health.onAnswer()
     if (frame.status !== responseStatus.OK) return this.reject(toStatusError(frame, called))
-    const { isException, value } = readOutcome(
+    const { isException, value, responseAttachments } = readOutcome(
       frame,
       signature?.returnType ?? java.plain,
       signature?.exceptionType,
+      this.#context.xid !== undefined,
     )
+    const report = responseAttachments?.[reportKeyOf(serviceIdOf(called.contract).interfaceName)]
+    if (typeof report === 'string') this.report = report
     if (isException) return this.reject(fromJavaException(value as JavaException))
     this.#context.span?.set('rpc.response.size', frame.bodyBytes)
     called.metrics.receivedBytes.record(frame.bodyBytes)

@@ -39,7 +39,8 @@ export function dispatch(
     const context = readContext(attachments, frame.isTwoWay ? runner.readArrivalTime() : undefined)
     call = new DubboServerCall(frame, caller, context, attachments)
     if (!runner.admit(call)) return
-    const { interfaceName, version, methodName, descriptor } = reader.head
+    const { protocolVersion, interfaceName, version, methodName, descriptor } = reader.head
+    if (protocolVersion === '2.0.2') call.reportsFor = interfaceName
     const service = services.find(interfaceName, version, attachments['group'])
     if (service === undefined) {
       throw unknownService(

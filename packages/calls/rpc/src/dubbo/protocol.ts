@@ -31,3 +31,11 @@ export function descriptorOf(types: readonly JavaType[]): string {
 export function frameLimitOf(maxFrameBytes: number): number {
   return maxFrameBytes === defaultMaxFrameBytes ? defaultPayloadBytes + headerBytes : maxFrameBytes
 }
+
+/**
+ * The attachment of a response that has the `callReport` of kit. It names the interface, because
+ * Dubbo 2.7 copies the attachments of the responses that a service gets to its own response. @format
+ */
+export function reportKeyOf(interfaceName: string): string {
+  return `settee-tx.${interfaceName}`
+}

@@ -15,6 +15,7 @@ import type { Failure } from '../server/failure.ts'
 import { ServerCall, type CallConnection, type Refusal } from '../server/server-call.ts'
 import { toJavaException } from './exceptions.ts'
 import { generalize } from './generic.ts'
+import { reportKeyOf } from './protocol.ts'
 
 export interface DubboCaller extends CallConnection {
   readonly peer: DubboPeer
@@ -28,6 +29,8 @@ export class DubboServerCall extends ServerCall implements DubboResponse {
   signature: JavaSignature | undefined
   /** Whether the caller has used `$invoke`, and so cannot read the classes of the service. */
   isGeneric = false
+  /** The called interface, if the caller's version of the protocol has attachments in responses. */
+  reportsFor: string | undefined
   status: number = responseStatus.OK
   isException = false
   value: unknown
@@ -59,6 +62,12 @@ export class DubboServerCall extends ServerCall implements DubboResponse {
 
   get attachments(): Attachments {
     return (this.#attachments ??= omitCallerHeaders(Object.entries(this.#headers)))
+  }
+
+  get responseAttachments(): Attachments | undefined {
+    const { reportsFor, report } = this
+    if (reportsFor === undefined || report === undefined) return undefined
+    return { [reportKeyOf(reportsFor)]: report }
   }
 
   header(name: string): string | undefined {

@@ -3,8 +3,10 @@ import type { OutgoingHttpHeaders } from 'node:http2'
 import { statusOf, type GrpcClientStream } from '@settee/grpc/internal'
 import {
   hasResponseStream,
+  headerText,
   isSetteeError,
   messageOf,
+  reportHeader,
   type SetteeError,
   type Timer,
 } from '@settee/kit/internal'
@@ -57,6 +59,10 @@ export class GrpcClientCall implements OutgoingCall {
 
   get where(): string {
     return this.#plan.called.where
+  }
+
+  get report(): string | undefined {
+    return (this.#stream && headerText(this.#stream.metadata, reportHeader)) || undefined
   }
 
   get response(): Promise<unknown> {

@@ -6,6 +6,7 @@ import {
   hasResponseStream,
   headerText,
   messageOf,
+  reportHeader,
   type SetteeError,
 } from '@settee/kit/internal'
 import { callersOfSocket, formatAddress } from '@settee/wire/internal'
@@ -94,6 +95,7 @@ export class GrpcServerCall extends ServerCall {
 
   protected sendResult(result: unknown): void {
     const { served, format } = this.#arrived
+    if (this.expectsAnswer) this.#addReport()
     if (!hasResponseStream(served.method))
       return this.#outcome.resolve(
         encodeWithin(format.response, result, this.#options.maxFrameBytes),
@@ -106,11 +108,19 @@ export class GrpcServerCall extends ServerCall {
   protected sendFailure(failure: Failure): void {
     const { format, grpcCall } = this.#arrived
     if (!failure.hasRun || format.wrapFailure === undefined) {
-      return this.#outcome.reject(prepareFailure(failure, grpcCall))
+      this.#outcome.reject(prepareFailure(failure, grpcCall))
+      return this.#addReport()
     }
+    this.#addReport()
     const { headers, message } = format.wrapFailure(failure, this.#options.maxFrameBytes)
     grpcCall.responseHeaders = { ...grpcCall.responseHeaders, ...headers }
     this.#outcome.resolve(message)
+  }
+
+  #addReport(): void {
+    const { report } = this
+    const { grpcCall } = this.#arrived
+    if (report !== undefined) grpcCall.trailers = { ...grpcCall.trailers, [reportHeader]: report }
   }
 
   protected sendRefusal(refusal: Refusal, message: string): void {

@@ -188,11 +188,13 @@ export class CallRunner {
     call.arrivalMs = this.readArrivalTime()
     method.metrics.receivedBytes.record(sizeBytes)
     const pendingWork = context.xid === undefined ? undefined : new PendingWork(context)
+    call.pendingWork = pendingWork
     let result: unknown
     try {
       result = runRequest(context, method.handle, request, call)
     } catch (error) {
-      return this.#settle(method, call, error, true)
+      if (pendingWork === undefined) return this.#settle(method, call, error, true)
+      result = Promise.reject(error)
     }
     // Check the work that the handler started before responding. Otherwise the caller could commit
     // the transaction while that work is still running.
@@ -261,6 +263,7 @@ export class CallRunner {
       call.succeed(result)
       return undefined
     } catch (error) {
+      void call.pendingWork?.abandon(error)
       // Nothing was sent yet, so the caller gets an error instead of a timeout.
       const message = `${method.where}: ${describeUnsendable(error, 'result')}`
       const failure = rpcError('SETTEE_RPC_BAD_RESULT', message, { cause: error })

@@ -1,5 +1,6 @@
 /** One call on the server, in any protocol: the information for its handler, and how it ends. */
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { callReport, type PendingWork } from '@settee/kit/internal'
 import type { Caller, Clock, RequestContext, SetteeError, Timer } from '@settee/kit/internal'
 import type { ConnectionCallers } from '@settee/wire/internal'
 import type { Attachments } from '../attachments.ts'
@@ -60,6 +61,8 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
   readonly sizeBytes: number
   /** Set while the call waits for the provider to learn of the caller's token. */
   pendingProof: Promise<void> | undefined
+  /** Set when the handler of a call with an xid starts. */
+  pendingWork: PendingWork | undefined
   readonly #connection: CallConnection
   #cancellation: AbortController | undefined
   /** Runs a function in the async context in which the handler read its signal. */
@@ -102,6 +105,15 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
 
   get caller(): Caller | undefined {
     return this.context.caller
+  }
+
+  /** What the response tells the caller about its transaction; see {@link callReport}. */
+  get report(): string | undefined {
+    if (this.context.xid === undefined) return undefined
+    const scope = this.pendingWork?.scope
+    if (scope === undefined) return callReport.clean
+    // After a success, no report means the same, and costs nothing.
+    return scope.state === 'returned' && scope.whole.hasWritten ? undefined : scope.report
   }
 
   get callers(): ConnectionCallers {

@@ -1,5 +1,10 @@
 /** The operations on keys, for one prefix and one format of values. */
-import { checkQuietly, messageOf, type StandardSchema } from '@settee/kit/internal'
+import {
+  checkQuietly,
+  findWriteRefusal,
+  messageOf,
+  type StandardSchema,
+} from '@settee/kit/internal'
 import { jsonCodec, type CallOptions, type Codec } from '@settee/raft/internal'
 import {
   allowFields,
@@ -95,6 +100,11 @@ function decodeCursor(cursor: string, { start, end }: Interval): Cursor {
   throw badRequest('the cursor does not come from a scan of these keys')
 }
 
+function checkOutsideTransaction(): void {
+  const refusal = findWriteRefusal('a write to the key-value store')
+  if (refusal !== undefined) throw refusal
+}
+
 export class View<Value, Input> implements api.KvView<Value, Input> {
   readonly #router: Router
   readonly #prefix: string
@@ -122,6 +132,7 @@ export class View<Value, Input> implements api.KvView<Value, Input> {
 
   async put(key: string, value: Input, options: api.Expiry & CallOptions = {}): Promise<number> {
     checkPutOptions(options)
+    checkOutsideTransaction()
     const encoded = this.#format.encode(value)
     const bytes = typeof encoded === 'string' ? encoded : await encoded
     const put = readPut(readKey(this.#prefix, key), bytes, options)
@@ -131,6 +142,7 @@ export class View<Value, Input> implements api.KvView<Value, Input> {
 
   async delete(keys: string | api.KeySelector, options: CallOptions = {}): Promise<number> {
     checkWriteOptions(options)
+    checkOutsideTransaction()
     const interval = readSelector(this.#prefix, typeof keys === 'string' ? { key: keys } : keys)
     const pieces = splitInterval(this.#router.splitKeys, interval)
     await Promise.all(pieces.slice(1).map((piece) => this.#checkDelete(piece, options)))
@@ -198,6 +210,7 @@ export class View<Value, Input> implements api.KvView<Value, Input> {
       readBranch(transaction.do),
       readBranch(transaction.else),
     ])
+    if ([...success, ...failure].some(({ type }) => type !== 'get')) checkOutsideTransaction()
     const range = this.#findOneRange([...conditions, ...success, ...failure])
     const command = { type: 'transaction', conditions, success, failure } as const
     const reply = await this.#router.write<'items'>(range, command, options)

@@ -5,15 +5,18 @@
 import {
   callWithContext,
   currentContext,
+  currentPart,
   messageOf,
+  reportHeader,
   trackWork,
+  type ScopePart,
   type Span,
 } from '@settee/kit/internal'
 import {
   beginIncomingRequest,
   beginOutgoingRequest,
   failure,
-  type IncomingRequest,
+  type JoinedRequest,
   type Observer,
   type PropagationOptions,
 } from './request-context.ts'
@@ -27,6 +30,7 @@ interface Metadata {
 interface Status {
   readonly code: number
   readonly details: string
+  readonly metadata?: Metadata | null
 }
 
 type Next<Value> = (value: Value) => void
@@ -38,7 +42,7 @@ interface Grpc {
 
 type InterceptingCallClass<Inner, Call> = new (inner: Inner, hooks: never) => Call
 
-const codes = { ok: 0, cancelled: 1, internal: 13 } as const
+const codes = { ok: 0, cancelled: 1, unimplemented: 12, internal: 13 } as const
 /**
  * The statuses that count as a failure of the server. By the conventions of OpenTelemetry, all
  * other error statuses are client errors.
@@ -81,11 +85,14 @@ export function grpcClientInterceptor<Inner, Call>(
         for (const [key, value] of Object.entries(headers)) metadata.set(key, value)
         const ended = Promise.withResolvers<void>()
         if (options.isPublic !== true) void trackWork(name, ended.promise, context)
+        const part = options.isPublic === true ? undefined : currentPart(context)
+        part?.beginCall()
         start(metadata, {
           onReceiveMetadata: forward,
           onReceiveMessage: forward,
           onReceiveStatus(status: Status, next: Next<Status>) {
             endWithCode(grpc, span, name, status.code)
+            if (part !== undefined) endJoinedCall(part, name, status)
             ended.resolve()
             forward(status, next)
           },
@@ -112,7 +119,8 @@ export function grpcServerInterceptor<Inner, Call>(
 ): (method: { readonly path: string }, call: Inner) => Call {
   return ({ path }, call) => {
     const name = path.slice(1)
-    let incomingRequest: IncomingRequest | undefined
+    let incomingRequest: JoinedRequest | undefined
+    let emptyMetadata: Metadata
     let hasEnded = false
     const runInContext = (next: () => void): void =>
       callWithContext(incomingRequest?.context ?? {}, next)
@@ -126,6 +134,7 @@ export function grpcServerInterceptor<Inner, Call>(
           (entry): entry is [string, string] => typeof entry[1] === 'string',
         )
         incomingRequest = beginIncomingRequest(ctx, name, Object.fromEntries(texts), options)
+        emptyMetadata = new (metadata.constructor as new () => Metadata)()
         runInContext(() => next(metadata))
       },
       onReceiveMessage: (message: unknown, next: Next<unknown>) =>
@@ -141,16 +150,30 @@ export function grpcServerInterceptor<Inner, Call>(
           end(sent.code)
           next(sent)
         }
-        if (status.code !== codes.ok || incomingRequest?.context.xid === undefined)
-          return send(status)
-        incomingRequest.finish().then(
-          () => send(status),
-          (error: unknown) => send({ code: codes.internal, details: messageOf(error) }),
+        if (incomingRequest?.context.xid === undefined) return send(status)
+        const { finish, settle, report } = incomingRequest
+        const sendWithReport = (sent: Status): void => {
+          const metadata = sent.metadata?.clone() ?? emptyMetadata
+          metadata.set(reportHeader, report())
+          send({ ...sent, metadata })
+        }
+        const settling = status.code === codes.ok ? finish() : settle(500, failure(status.details))
+        Promise.resolve(settling).then(
+          () => sendWithReport(status),
+          (error: unknown) => sendWithReport({ code: codes.internal, details: messageOf(error) }),
         )
       },
     }
     return new grpc.ServerInterceptingCall(call, hooks as never)
   }
+}
+
+function endJoinedCall(part: ScopePart, method: string, { code, details, metadata }: Status): void {
+  const name = `the call of ${method}`
+  const report = metadata?.getMap()[reportHeader] as string | undefined
+  const error = code === codes.ok ? undefined : failure(details)
+  if (report === undefined && code === codes.unimplemented) part.cancelWrite()
+  else part.endCall(name, report, error)
 }
 
 function endWithCode(grpc: Grpc, span: Span | undefined, method: string, code: number): void {

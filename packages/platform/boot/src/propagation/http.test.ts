@@ -68,9 +68,10 @@ const crossings = [
 for (const [what, send, join, seen] of crossings) {
   test(what, async (t) => {
     const url = await listen(t, join)
-    // So large that the end of the body arrives in a separate event.
+    // So large that the end of the body arrives in a separate event. Inside a transaction, a POST
+    // without the xid would be refused.
     const response = await inPurchase(() =>
-      send(url, { method: 'POST', body: 'x'.repeat(2 ** 18) }),
+      send(url, { method: 'OPTIONS', body: 'x'.repeat(2 ** 18) }),
     )
     assert.equal(await response.text(), seen)
   })
@@ -109,14 +110,14 @@ test('both sides have a span, which fails on an error status or a broken connect
   ])
 })
 
-test('work that is still running after the response is logged', async (t) => {
+test('work that is still running fails the response, and is logged', async (t) => {
   const ctx = createObserver()
   const url = await listen(t, httpMiddleware(ctx), (_request, response) => {
     void trackWork('INSERT', new Promise(() => {}))
     response.end()
   })
-  await inPurchase(() => createFetch()(url))
-  assert.deepEqual(await ctx.notes(2), ['0 server GET ok', 'SETTEE_BOOT_NOT_AWAITED'])
+  assert.equal((await inPurchase(() => createFetch()(url))).status, 500)
+  assert.deepEqual(await ctx.notes(2), ['0 server GET 500', 'SETTEE_BOOT_NOT_AWAITED'])
 })
 
 test('Hono names spans by their route, and fails a handler that does not await a request', async (t) => {

@@ -3,11 +3,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import {
   callWithContext,
   processLogger,
+  reportHeader,
   skipsPropagation,
   trackWork,
   type Span,
 } from '@settee/kit/internal'
 import type * as HonoRoute from 'hono/route'
+import { holdResponse } from './joined-response.ts'
+import { watchOutgoingRequests } from './outgoing-requests.ts'
 import {
   beginIncomingRequest,
   beginOutgoingRequest,
@@ -30,16 +33,25 @@ type RoutedRequest = IncomingMessage & { readonly route?: { readonly path?: unkn
  * createServer((request, response) => join(request, response, () => handle(request, response)))
  * ```
  *
- * The middleware learns of a response only after it was sent, so it can only log
- * SETTEE_BOOT_NOT_AWAITED.
+ * If a handler leaves work of a global transaction running, the middleware logs
+ * SETTEE_BOOT_NOT_AWAITED, and responds with 500, or closes the connection if the headers were sent.
  */
 export function httpMiddleware(
   ctx?: Observer,
   options: PropagationOptions = {},
 ): (request: RoutedRequest, response: ServerResponse, next: () => unknown) => void {
+  watchOutgoingRequests()
   return (request, response, next) => {
     const { method = 'GET', url = '/', headers } = request
-    const { context, span, finish } = beginIncomingRequest(ctx, method, headers, options)
+    const joined = beginIncomingRequest(ctx, method, headers, options)
+    const { context, span } = joined
+    if (context.xid !== undefined) {
+      holdResponse(response, joined, (error) => {
+        ;(ctx?.log ?? processLogger).error(error)
+        if (response.headersSent) response.destroy()
+        else response.writeHead(500, { 'content-length': 0 }).end()
+      })
+    }
     // Emit all events in the request's context. They would otherwise fire in the context of the
     // connection, and a handler that waits for the body would lose the xid.
     for (const emitter of [request, response] as NodeJS.EventEmitter[]) {
@@ -50,7 +62,6 @@ export function httpMiddleware(
       describeRequest(span, method, url.split('?', 1)[0]!, request.route?.path)
       if (!response.writableEnded) return span?.end(failure('aborted'))
       endWithStatus(span, response.statusCode)
-      finish().catch((ctx?.log ?? processLogger).error)
     })
     callWithContext(context, next)
   }
@@ -71,12 +82,13 @@ export function honoMiddleware(
   ctx?: Observer,
   options: PropagationOptions = {},
 ): (hono: HonoContext, next: () => Promise<void>) => Promise<void> {
+  watchOutgoingRequests()
   let routes: typeof HonoRoute | undefined
   return async (hono, next) => {
     // Loaded here, because most applications do not use Hono.
     routes ??= await import('hono/route')
     const { method, headers } = hono.req.raw
-    const { context, span, finish } = beginIncomingRequest(
+    const { context, span, finish, settle, report } = beginIncomingRequest(
       ctx,
       method,
       Object.fromEntries(headers),
@@ -85,13 +97,22 @@ export function honoMiddleware(
     try {
       await callWithContext(context, next)
       describeRequest(span, method, hono.req.path, routeOf(hono, routes))
-      if (hono.error === undefined) await finish()
+      if (hono.error === undefined && hono.res.status < 400) await finish()
+      else await settle(hono.res.status, hono.error)
+      if (context.xid !== undefined) addReport(hono, report())
       endWithStatus(span, hono.res.status, hono.error)
     } catch (error) {
+      await settle(500, error)
       span?.end(error)
       throw error
     }
   }
+}
+
+/** Copies the response, because its headers may be immutable. */
+export function addReport(hono: { res: Response | undefined }, report: string): void {
+  hono.res = new Response(hono.res!.body, hono.res)
+  hono.res.headers.set(reportHeader, report)
 }
 
 /**
@@ -120,6 +141,7 @@ function routeOf(hono: HonoContext, { matchedRoutes }: typeof HonoRoute): string
  * ```
  */
 export function createFetch(ctx?: Observer, options: PropagationOptions = {}): typeof fetch {
+  watchOutgoingRequests()
   // Captured now, so that the result can replace the global `fetch`.
   const { fetch: plainFetch } = globalThis
   const send: typeof fetch = async (input, init) => {

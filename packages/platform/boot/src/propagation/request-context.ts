@@ -52,6 +52,19 @@ export interface IncomingRequest {
   readonly hasPendingWork: () => boolean
 }
 
+/** What Settee's own adapters use besides. */
+export interface JoinedRequest extends IncomingRequest {
+  /**
+   * Call it before the response ends, and wait for the result. Rejects if a successful response must
+   * become an error. A failed request that has written keeps the transaction from committing.
+   *
+   * @param error what the handler has thrown, whatever the status is.
+   */
+  readonly settle: (status: number, error?: unknown) => Promise<void> | undefined
+  /** The value of `reportHeader`. */
+  readonly report: () => string
+}
+
 /**
  * Opens the server span of an incoming request. If the server was started inside a transaction, the
  * request does not inherit that transaction.
@@ -61,10 +74,10 @@ export function beginIncomingRequest(
   name: string,
   receivedHeaders: TraceHeaders,
   { isPublic = false }: PropagationOptions,
-): IncomingRequest {
+): JoinedRequest {
   const headers = isPublic ? {} : receivedHeaders
   const receivedTrace = ctx === undefined ? currentContext() : readTrace(headers)
-  return joinCaller(headers, receivedTrace, ctx?.tracer.open('server', name, receivedTrace.span))
+  return joinRequest(headers, receivedTrace, ctx?.tracer.open('server', name, receivedTrace.span))
 }
 
 /**
@@ -79,6 +92,14 @@ export function joinCaller(
   receivedTrace: Pick<RequestContext, 'span' | 'baggage'>,
   span: Span | undefined,
 ): IncomingRequest {
+  return joinRequest(headers, receivedTrace, span)
+}
+
+export function joinRequest(
+  headers: TraceHeaders,
+  receivedTrace: Pick<RequestContext, 'span' | 'baggage'>,
+  span: Span | undefined,
+): JoinedRequest {
   const baggage = addMessageIdempotencyKey(receivedTrace.baggage, headers)
   const key = baggage?.[businessKeyName]
   if (key !== undefined) span?.set('business.key', key)
@@ -93,10 +114,20 @@ export function joinCaller(
   const pendingWork = new PendingWork(context)
   const fail = (message: string): Error =>
     bootError('SETTEE_BOOT_NOT_AWAITED', `a request in the global transaction ${xid}: ${message}`)
+  const { scope } = pendingWork
+  const finish = (): Promise<void> => pendingWork.finish<void>(undefined, fail)
   return {
     context,
     span,
-    finish: () => pendingWork.finish<void>(undefined, fail),
+    finish,
+    settle(status, error) {
+      if (scope === undefined) return undefined
+      if (status >= 400 || error !== undefined || scope.state === 'failed')
+        return pendingWork.abandon(error ?? failure(`status ${status}`))
+      if (scope.hasEnded) return undefined
+      return pendingWork.isEmpty ? void scope.end('returned') : finish()
+    },
+    report: () => scope!.report,
     hasPendingWork: () => !pendingWork.isEmpty,
   }
 }

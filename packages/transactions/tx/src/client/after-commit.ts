@@ -7,6 +7,8 @@ import {
   currentContext,
   currentPart,
   runWithContext,
+  systemClock,
+  withoutXid,
   type Logger,
   type ScopePart,
   type TransactionScope,
@@ -14,12 +16,11 @@ import {
 import { txError } from '../errors.ts'
 import { readStatus, type TransactionStatus } from './by-xid.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
-import { withoutXid } from './propagation.ts'
 import type { TransactionManager } from './transaction-manager.ts'
 
 interface AfterCommitPorts {
   readonly manager: TransactionManager
-  readonly link: Pick<CoordinatorLink, 'clock' | 'random'>
+  readonly link: Pick<CoordinatorLink, 'random'>
   readonly log: Logger
 }
 
@@ -118,7 +119,8 @@ export class AfterCommit {
       if (isLast) return 'unknown'
       if (this.#isClosing) continue
       const pause = Promise.withResolvers<void>()
-      const timer = link.clock.after(backoffMs(polls, pollBackoff, link.random), pause.resolve)
+      // The manual clock of a test does not stop the caller's transaction.
+      const timer = systemClock.after(backoffMs(polls, pollBackoff, link.random), pause.resolve)
       this.#wakeUps.add(pause.resolve)
       await pause.promise
       this.#wakeUps.delete(pause.resolve)

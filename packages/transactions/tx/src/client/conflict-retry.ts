@@ -1,5 +1,11 @@
 /** The option `retryOnConflict` of `tx.run`: runs a whole transaction again after a lock conflict. */
-import { backoffMs, currentContext, sleep, type TransactionScope } from '@settee/kit/internal'
+import {
+  backoffMs,
+  currentContext,
+  sleep,
+  systemClock,
+  type TransactionScope,
+} from '@settee/kit/internal'
 import { readStatus } from './by-xid.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
 import { reportRollback, type RollbackOutcome } from './rollback-outcome.ts'
@@ -22,7 +28,9 @@ export async function retryOnConflict<Result>(
 ): Promise<Result> {
   const { clock, random } = ports.link
   const { deadlineMs = Infinity } = currentContext()
-  const untilMs = Math.min(deadlineMs, clock.monotonic() + transaction.timeoutMs)
+  // The pauses wait for other transactions, which the manual clock of a test does not stop.
+  const untilMs =
+    systemClock.monotonic() + Math.min(deadlineMs - clock.monotonic(), transaction.timeoutMs)
   for (let failures = 1; ; failures++) {
     const attempt: { scope?: TransactionScope; rollback?: RollbackOutcome } = {}
     try {
@@ -39,11 +47,12 @@ export async function retryOnConflict<Result>(
         ? await awaitRollback(ports, attempt.rollback, untilMs)
         : attempt.rollback
       const pauseMs = backoffMs(failures, backoff, random)
-      if (!isConflict || rollback.status !== 'finished' || clock.monotonic() + pauseMs >= untilMs) {
+      const isLate = systemClock.monotonic() + pauseMs >= untilMs
+      if (!isConflict || rollback.status !== 'finished' || isLate) {
         reportRollback(error, rollback, transaction.onRollback, ports.onWarning)
         throw error
       }
-      await sleep(pauseMs, clock)
+      await sleep(pauseMs)
       ports.beforeRepeat?.()
     }
   }
@@ -51,19 +60,19 @@ export async function retryOnConflict<Result>(
 
 /** An attempt that began earlier would read the changes that are still being undone. */
 async function awaitRollback(
-  { manager, link: { clock, random } }: RetryPorts,
+  { manager, link: { random } }: RetryPorts,
   rollback: RollbackOutcome,
   untilMs: number,
 ): Promise<RollbackOutcome> {
   if (rollback.status !== 'unfinished') return rollback
   const { xid } = rollback
-  for (let polls = 1; clock.monotonic() < untilMs; polls++) {
+  for (let polls = 1; systemClock.monotonic() < untilMs; polls++) {
     const answer = await readStatus(manager, xid).catch(() => undefined)
     // Seata's coordinator forgets a transaction as soon as its rollback has finished.
     if (answer?.status === 'unknown' || (answer?.status === 'rolledBack' && answer.isFinished))
       return { xid, status: 'finished' }
     if (answer?.status === 'committed') break
-    await sleep(backoffMs(polls, backoff, random), clock)
+    await sleep(backoffMs(polls, backoff, random))
   }
   return rollback
 }

@@ -163,7 +163,7 @@ describe('the link to the coordinator', () => {
       code: 'SETTEE_TX_COORDINATOR_UNAVAILABLE',
       message: /127\.0\.0\.1:\d+ could not be reached within 3000 ms: .*ECONNREFUSED.*nothing was/,
     })
-    await assert.rejects(begin(link, 0), { code: 'SETTEE_TX_COORDINATOR_UNAVAILABLE' })
+    await assert.rejects(begin(link, 0), { code: 'SETTEE_TX_TIMEOUT' })
   })
 
   test('a lasting outage is reported once, and so is its end', async () => {

@@ -467,9 +467,9 @@ class RegisterCall extends SeataCall {
 
 function deadlinePassedError(): SetteeError {
   return txError(
-    'SETTEE_TX_COORDINATOR_UNAVAILABLE',
-    'the deadline of the request or of its global transaction had passed before the coordinator ' +
-      'could be called, so nothing was sent; make the work faster or raise its timeout',
+    'SETTEE_TX_TIMEOUT',
+    'the timeout of the global transaction, or the deadline of the request, has passed, so nothing ' +
+      'was sent; make the work faster or raise its timeoutMs',
   )
 }
 

@@ -3,10 +3,15 @@
  * application's own transports, such as messages; `rpc` and the middlewares of `boot` do it
  * automatically.
  */
-import { currentContext, maxXidLength, PendingWork, runWithContext } from '@settee/kit/internal'
+import {
+  currentContext,
+  maxXidLength,
+  PendingWork,
+  runWithContext,
+  withoutXid,
+} from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
-import { withoutXid } from './propagation.ts'
 
 /**
  * Runs `work` in the global transaction `xid`. If the caller sent no xid, `work` runs outside any
@@ -23,7 +28,13 @@ export function runWithXid<Result>(xid: string | undefined, work: () => Result):
   if (!isUsable) return runWithContext(context, work)
   const joinedContext = { ...context, xid }
   const pendingWork = new PendingWork(joinedContext)
-  const result = runWithContext(joinedContext, work)
+  let result: Result
+  try {
+    result = runWithContext(joinedContext, work)
+  } catch (error) {
+    void pendingWork.abandon(error)
+    throw error
+  }
   if (!(result instanceof Promise)) return result
   return pendingWork.finish(result, (error) =>
     txError('SETTEE_TX_NOT_AWAITED', txMessageCatalog.format('tx.callFailed', { xid, error })),

@@ -78,8 +78,3 @@ export async function runJoined<Result>(
     throw error
   }
 }
-
-export function withoutXid(context: RequestContext): RequestContext {
-  const { xid: _xid, tccTryXid: _tccTryXid, ...rest } = context
-  return rest
-}

@@ -76,6 +76,7 @@ const limitTable = {
   maxWaitingBranches: [10_000, countOrZeroRange],
 } as const
 
+const responseGraceMs = 1000
 const maxReportAttempts = 5
 /** The longest wait for the coordinator's batched commits before closing, in ms. */
 const leaveTimeoutMs = 1000
@@ -273,7 +274,7 @@ export class ResourceManager implements BranchPort {
   }
 
   async isLockable(xid: string, resourceId: string, lockKeys: string): Promise<boolean> {
-    const limitMs = Math.min(this.#limits.requestTimeoutMs, remainingMs(this.#link.clock))
+    const limitMs = limitResponseWait(this.#limits.requestTimeoutMs, this.#link.clock)
     const response = await callWithRetry<typeof MessageType.GlobalLockQuery>(
       this.#link,
       {
@@ -392,7 +393,7 @@ export class ResourceManager implements BranchPort {
       applicationData,
     }
     const link = this.#link
-    const timeoutMs = Math.min(this.#limits.requestTimeoutMs + lockWaitMs, remainingMs(link.clock))
+    const timeoutMs = limitResponseWait(this.#limits.requestTimeoutMs + lockWaitMs, link.clock)
     try {
       return await link.call<typeof MessageType.BranchRegister>(request, timeoutMs)
     } catch (error) {
@@ -461,6 +462,12 @@ function keyOf({ resourceId, branchType }: ResourceKey): string {
 function remainingMs(clock: { monotonic(): number }): number {
   const { deadlineMs = Infinity } = currentContext()
   return deadlineMs - clock.monotonic()
+}
+
+/** A wait for a lock can last until the deadline, so its refusal, which names the lock, comes later. */
+function limitResponseWait(limitMs: number, clock: { monotonic(): number }): number {
+  const leftMs = remainingMs(clock)
+  return leftMs <= 0 ? leftMs : Math.min(limitMs, leftMs + responseGraceMs)
 }
 
 function mayHaveArrived(error: unknown): error is SetteeError {

@@ -1,9 +1,7 @@
 /** Tells the scope of the calling code about its branches; see transaction-scope.ts of kit. */
 import {
-  currentContext,
   currentPart,
   isSetteeError,
-  tolerateRefusal,
   type ScopeCoordinator,
   type ScopePart,
 } from '@settee/kit/internal'
@@ -48,7 +46,7 @@ export class ScopeWrites {
       if (isCounted && !mayExist) part.cancelWrite()
       scope.isLockRefused = error.code === 'SETTEE_TX_LOCK_CONFLICT'
       if (scope.state === 'closing') scope.noteMissingAwait(name)
-      if (scope.state !== 'open') tolerateRefusal(error)
+      scope.noteRefusal(name, error)
       if (scope.state === 'returned') this.#onLateWrite(error)
       throw error
     }
@@ -62,6 +60,6 @@ export class ScopeWrites {
 }
 
 function partOf(xid: string): ScopePart | undefined {
-  const context = currentContext()
-  return context.xid === xid ? currentPart(context) : undefined
+  const part = currentPart()
+  return part?.scope.xid === xid ? part : undefined
 }

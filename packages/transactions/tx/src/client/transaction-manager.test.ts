@@ -112,7 +112,7 @@ describe('begin', () => {
     const deadlineMs = systemClock.monotonic() - 1
     await assert.rejects(
       runWithContext({ deadlineMs }, () => manager.begin('b', 3000)),
-      { code: 'SETTEE_TX_BEGIN_FAILED', message: /deadline of the request .* had passed/ },
+      { code: 'SETTEE_TX_BEGIN_FAILED', message: /deadline of the request, has passed/ },
     )
   })
 })

@@ -63,7 +63,8 @@ export interface Tx extends TransactionHost {
    * Begins a transaction that a later request ends, and returns its xid. Do its work with
    * `runWithXid`. Prefer `run` if one function can do all the work.
    *
-   * @throws SETTEE_TX_BEGIN_FAILED, SETTEE_TX_CLOSED.
+   * @throws SETTEE_TX_BEGIN_FAILED; SETTEE_TX_CLOSED; SETTEE_TX_PROPAGATION in a step of a saga or
+   *   workflow.
    */
   begin(options: Pick<TxRunOptions, 'name' | 'timeoutMs'>): Promise<string>
   /**

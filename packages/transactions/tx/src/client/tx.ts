@@ -1,4 +1,5 @@
 /** The options of {@link createTx}. */
+import { watchOutgoingRequests } from '@settee/boot/internal/outgoing-requests'
 import {
   checkOptionNames,
   currentBusinessKey,
@@ -14,6 +15,7 @@ import {
   systemClock,
   systemRandom,
   traceWork,
+  withoutXid,
   type Access,
   type Clock,
   type Logger,
@@ -41,7 +43,7 @@ import { retryOnConflict } from './conflict-retry.ts'
 import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
 import { currentTurn } from './held-branches.ts'
 import { holdLocks } from './hold-locks.ts'
-import { runJoined, stepPropagation, withoutXid } from './propagation.ts'
+import { runJoined, stepPropagation } from './propagation.ts'
 import { ReservedXids } from './reserved-xids.ts'
 import type { InternalResourceHost } from './resource.ts'
 import { ResourceManager, type ResourceManagerOptions } from './resource-manager.ts'
@@ -226,6 +228,7 @@ export class SeataTx implements Tx {
     this.#runner = new TransactionRunner(this.#ports)
     this.resources = this.#createHost(options.meter ?? silentMeter, log)
     this.#managerLink.register()
+    watchOutgoingRequests()
     openClients.add(this.#forSteps)
     this.#stopFollowingToken = (options.access as OwnAccess | undefined)?.onNewToken?.(() => {
       for (const link of [this.#managerLink, this.#resourceLink]) link.repeatRegistration()
@@ -273,12 +276,7 @@ export class SeataTx implements Tx {
           if (options.retryOnConflict !== true) return runOnce(transaction)
           return retryOnConflict({ ...this.#ports, beforeRepeat }, transaction, runOnce)
         }
-        const attempt = context[currentWork] as
-          | { [interceptTransaction]?: TransactionInterceptor }
-          | undefined
-        return this.#track(
-          (attempt?.[interceptTransaction]?.(options, run) ?? run()) as Promise<Result>,
-        )
+        return this.#track((findInterceptor(context)?.(options, run) ?? run()) as Promise<Result>)
       }
     }
   }
@@ -297,6 +295,10 @@ export class SeataTx implements Tx {
     checkOptionNames('tx.begin()', options, { name: true, timeoutMs: true }, badOption)
     const timeoutMs = checkNameAndTimeout(options)
     this.#checkOpen(`"${options.name}"`, {})
+    if (findInterceptor(currentContext()) !== undefined) {
+      const message = `tx.begin cannot begin "${options.name}" in a step, because a repeated step would commit it twice; use tx.run, which commits once`
+      throw txError('SETTEE_TX_PROPAGATION', message)
+    }
     return this.#track(this.#manager.begin(joinName(options.name, currentBusinessKey()), timeoutMs))
   }
 
@@ -414,6 +416,14 @@ export class SeataTx implements Tx {
     }
     return this.#runner.run(options, context, work)
   }
+}
+
+/** Defined in a step of a saga or workflow. */
+function findInterceptor(context: RequestContext): TransactionInterceptor | undefined {
+  const attempt = context[currentWork] as
+    | { [interceptTransaction]?: TransactionInterceptor }
+    | undefined
+  return attempt?.[interceptTransaction]
 }
 
 function checkWork(call: string, work: unknown): void {

@@ -144,9 +144,12 @@ test('a rollback waits neither for a full topic nor for a stopped sender', async
   assert.equal(broker.state.topics.has('mails'), false)
 })
 
-test('a producer that is created within a request logs a warning', async (t) => {
-  const { start, during, lines } = await startQueueFixture(t)
+test('a producer that is created within a request sends nothing in a transaction', async (t) => {
+  const { start, during } = await startQueueFixture(t)
   const { context: ctx } = await start('late')
-  await during(transactions(ctx).run({ name: 'pay' }, () => producer(ctx).send(orders, 1)))
-  assert.equal(lines.filter((line) => line.includes('first called within a request')).length, 1)
+  await assert.rejects(
+    during(transactions(ctx).run({ name: 'pay' }, () => producer(ctx).send(orders, 1))),
+    { code: 'SETTEE_MQ_UNSUPPORTED', message: /when the application starts/ },
+  )
+  await during(producer(ctx).send(orders, 2))
 })

@@ -140,15 +140,8 @@ export function producer(ctx: AppContext): Producer {
   checkContext('producer()', ctx)
   // Read here, because a shared value is created outside of the request's context.
   const { xid, span } = currentContext()
-  return ctx.share(producerKey, () => {
-    if (xid !== undefined || span !== undefined) {
-      ctx.log.warn(
-        'producer(ctx) was first called within a request, so after a restart committed messages ' +
-          'are not sent until the next such request; call it at application startup',
-      )
-    }
-    return { value: new Sender(ctx), instance: {} }
-  })
+  const isLate = xid !== undefined || span !== undefined
+  return ctx.share(producerKey, () => ({ value: new Sender(ctx, isLate), instance: {} }))
 }
 
 class Sender implements Producer {
@@ -163,8 +156,11 @@ class Sender implements Producer {
   /** The ids that callers supplied in recent transactions, each with its xid and topic. */
   readonly #claimedIds = new Set<string>()
   #idCounter = 0
+  readonly #isLate: boolean
 
-  constructor(ctx: AppContext) {
+  /** @param isLate whether it is created within a request, which a restart may not repeat. */
+  constructor(ctx: AppContext, isLate: boolean) {
+    this.#isLate = isLate
     this.#ctx = { clock: ctx.clock, tracer: ctx.tracer }
     this.#queueConnection = linkOf(ctx)
     const [host, name] = [transactions(ctx), `mq:${ctx.identity.name}`]
@@ -279,6 +275,13 @@ class Sender implements Producer {
     message: Envelope,
     hasCallerId: boolean,
   ): Promise<Omit<Stored, 'offset'>> {
+    if (this.#isLate) {
+      throw mqError(
+        'SETTEE_MQ_UNSUPPORTED',
+        'producer(ctx) was first called within a request, so after a restart nothing would send the ' +
+          'messages of committed transactions; call producer(ctx) once when the application starts',
+      )
+    }
     const writer = new ByteWriter()
     envelope.write(writer, message)
     if (writer.length > maxBranchBytes) {

@@ -1,0 +1,35 @@
+/** Tells the caller's global transaction how each attempt of a call has ended. */
+import { isSetteeError, type ScopePart } from '@settee/kit/internal'
+import { isAccessRefusal, isNotExecuted, isPassedOn } from '../errors.ts'
+import type { OutgoingCall } from './transport.ts'
+
+const lostCodes: ReadonlySet<string> = new Set([
+  'SETTEE_RPC_CANCELLED',
+  'SETTEE_RPC_CONNECTION_LOST',
+  'SETTEE_RPC_TIMEOUT',
+])
+/** With these codes, a provider that sends no report has refused the call before its handler. */
+const refusalCodes: ReadonlySet<string> = new Set([
+  'SETTEE_RPC_BAD_ARGUMENT',
+  'SETTEE_RPC_UNKNOWN_METHOD',
+])
+
+/** Call it before anything else awaits the response. */
+export function followJoinedCall(part: ScopePart, qualifiedName: string, call: OutgoingCall): void {
+  part.beginCall()
+  call.response.then(
+    () => part.endCall(qualifiedName, call.report),
+    (error: unknown) => {
+      const name = `the call of ${qualifiedName}`
+      if (call.report !== undefined) part.endCall(name, call.report, error)
+      else if (!call.wasSent || isNotExecuted(error) || isRefusal(error)) part.cancelWrite()
+      else if (isSetteeError(error) && lostCodes.has(error.code)) part.loseCall(name, error)
+      else part.endCall(name, undefined, error)
+    },
+  )
+}
+
+function isRefusal(error: unknown): boolean {
+  if (!isSetteeError(error) || isPassedOn(error)) return false
+  return refusalCodes.has(error.code) || isAccessRefusal(error.code)
+}
