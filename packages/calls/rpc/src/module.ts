@@ -26,7 +26,7 @@ import {
 } from './server/rpc-server.ts'
 import { readRpcConfig, registrySettings, rpcSettings, settings } from './settings.ts'
 
-export { markDeclined } from './errors.ts'
+export { isDeclined, markDeclined } from './errors.ts'
 
 /**
  * Serves a contract in an application. All contracts of the application share one port. The service

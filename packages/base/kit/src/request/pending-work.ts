@@ -270,7 +270,11 @@ async function runChecks(scope: TransactionScope): Promise<void> {
 async function vetoIfDoomed(scope: TransactionScope, error: unknown): Promise<void> {
   // The caller may act on the error, which may be the result of what the function has read.
   await runChecks(scope).catch((cause) => scope.doom('a check of a failed call has failed', cause))
-  if (scope.doomedBy === undefined || scope.outer !== undefined) return
+  if (scope.doomedBy !== undefined && scope.outer === undefined) await vetoCommit(scope, error)
+}
+
+/** Tells the coordinator to refuse the commit of the scope's transaction. Never rejects. */
+export async function vetoCommit(scope: TransactionScope, error: unknown): Promise<void> {
   const reason = messageOf(findSetteeError(error) ?? error)
   for (const coordinator of scope.coordinator ? [scope.coordinator] : scopeCoordinators)
     if (await coordinator.veto(scope.xid, reason)) return

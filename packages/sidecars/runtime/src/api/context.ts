@@ -9,6 +9,7 @@ import {
   type RequestContext,
 } from '@settee/kit/internal'
 import { badRequest } from '../errors.ts'
+import { contextOfXid } from '../invocation/joined-invocations.ts'
 
 /**
  * The first name is Seata's. The second exists because many web servers, such as gunicorn, drop a
@@ -34,7 +35,7 @@ export function readXid(headers: IncomingHttpHeaders): string | undefined {
 export function readContext(headers: IncomingHttpHeaders): RequestContext {
   const trace = readTrace(headers)
   const xid = readXid(headers)
-  return xid === undefined ? trace : { ...trace, xid }
+  return xid === undefined ? trace : { ...trace, ...contextOfXid(xid) }
 }
 
 /** Returns the headers that give the current context to the application. */

@@ -12,6 +12,7 @@ import type { InvokeRequest } from './interface.ts'
 import { OwnRoutes, reservedAppId } from './own-routes.ts'
 import { resolveId } from './resolve-id.ts'
 import { receiveEvents } from './server-sent-events.ts'
+import { invokeJoined } from './joined-invocations.ts'
 import { Targets } from './targets.ts'
 
 export class Caller {
@@ -71,8 +72,11 @@ export class Caller {
     const call = { id, xid: currentContext().xid }
     this.#running.add(call)
     try {
-      if (!isAppId(id)) return await callContract(this.#targets, id, invocation, options.timeoutMs)
-      return await this.#targets.use(contractOf(id), (target) => target.invoke(invocation, options))
+      return await invokeJoined(this.#runtime.ctx, () =>
+        isAppId(id)
+          ? this.#targets.use(contractOf(id), (target) => target.invoke(invocation, options))
+          : callContract(this.#targets, id, invocation, options.timeoutMs),
+      )
     } catch (error) {
       throw explainFailure(error, id)
     } finally {
@@ -94,8 +98,8 @@ export class Caller {
     }
     const options = { ...limits, clock: this.#runtime.ctx.clock, onResponse }
     this.#running.add(call)
-    this.#targets
-      .use(contractOf(id), (target) => receiveEvents(target, invocation, options))
+    const receive = () => this.#targets.use(contractOf(id), (target) => receiveEvents(target, invocation, options))
+    invokeJoined(this.#runtime.ctx, receive)
       .finally(() => this.#running.delete(call))
       .catch((error: unknown) => reject(explainFailure(error, id)))
     return promise
@@ -122,9 +126,9 @@ export class Caller {
     this.#running.add(call)
     try {
       if (!isAppId(id)) throw badRequest('dapr-app-id must be an app id')
-      await this.#targets.use(contractOf(id), async (target) => {
+      await invokeJoined(this.#runtime.ctx, () => this.#targets.use(contractOf(id), async (target) => {
         for await (const response of target.proxy(listItems(), options)) await onResponse(response)
-      })
+      }))
     } catch (error) {
       throw explainFailure(error, id)
     } finally {

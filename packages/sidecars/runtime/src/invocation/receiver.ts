@@ -11,6 +11,7 @@ import { deliver, relay } from './delivery.ts'
 import { sendEvents } from './server-sent-events.ts'
 import { forwardedHeaders } from './headers.ts'
 import type { IncomingInvocation, Interceptor } from './interface.ts'
+import { joinInvocation } from './joined-invocations.ts'
 import { reservedAppId } from './own-routes.ts'
 import { mayActAsPost, normalizePath, ReservedPaths } from './paths.ts'
 
@@ -93,7 +94,16 @@ export class Receiver {
       return interceptor(invocation, (passed) => this.#intercept(passed, index + 1, streamSignal))
     const timeoutMs = Math.min(this.#runtime.config.limits.appTimeoutMs, this.#remainingMs())
     const app = this.#applicationOf(invocation.calleeId)
-    return deliver(app, invocation, timeoutMs, streamSignal).catch(decline)
+    const end = joinInvocation(this.#runtime.ctx)
+    let response: InvocationResponse
+    try {
+      response = await deliver(app, invocation, timeoutMs, streamSignal).catch(decline)
+    } catch (error) {
+      await end({ error })
+      throw error
+    }
+    await end({ hasFailed: response.status >= 400 })
+    return response
   }
 
   async *#proxy(
@@ -114,7 +124,20 @@ export class Receiver {
     if (app.address.protocol !== 'grpc')
       throw badRequest(`"${calleeId}" speaks HTTP, so it has no gRPC methods; use InvokeService`)
     const messages = { [Symbol.asyncIterator]: () => iterator as AsyncIterator<Uint8Array> }
-    yield* relay(app.stream(path, headers, this.#remainingMs()), path, messages, signal)
+    const responses = relay(app.stream(path, headers, this.#remainingMs()), path, messages, signal)
+    let end: ReturnType<typeof joinInvocation> | undefined = joinInvocation(this.#runtime.ctx)
+    try {
+      for await (const response of responses) {
+        if ('status' in response) {
+          const ending = end?.({ hasFailed: response.status !== 'OK' })
+          end = undefined
+          await ending
+        }
+        yield response
+      }
+    } finally {
+      await end?.({ hasFailed: true })
+    }
   }
 
   /** Returns the time until the caller's deadline; Infinity if it has none. */

@@ -28,6 +28,7 @@ test('transactions and TCC routes', async (t) => {
   const slowCall = Promise.withResolvers<void>()
   const app = await startHttpApp(async (request) => {
     received.push(request)
+    if (request.path === '/half') await stock.request('POST', '/v1.0/publish/pubsub/half', '1', { 'tx-xid': String(request.headers['tx-xid']) })
     if (request.path === '/slow') await slowCall.promise
     return { status: Number(request.headers['x-status'] ?? 200), body: 'reply' }
   })
@@ -76,9 +77,10 @@ test('transactions and TCC routes', async (t) => {
     assert.deepEqual(pathsOf(xid), ['/Reserve/', '/cancel'])
   })
 
-  await t.test('a failed try prevents the commit, but another failed call does not', async () => {
+  await t.test('a failed try or call prevents the commit, unless the call has written nothing', async () => {
     for (const [path, outcome, paths] of [
       ['reserve', [409, 'rolledBack'], ['/reserve', '/cancel']],
+      ['half', [409, 'rolledBack'], []],
       ['other', [200, 'committed'], []],
     ] as const) {
       const xid = await begin()
