@@ -23,7 +23,12 @@ export { parseWithLongNumbers } from './text/long-numbers.ts'
 export { countBefore, includesSorted } from './collections/sorted.ts'
 export { fnv1a } from './core/hash.ts'
 export { accessMemberOf } from './request/access.ts'
-export { coverResult, isMissingAwaitReported, trackSql, vetoCommit } from './request/pending-work.ts'
+export {
+  coverResult,
+  isMissingAwaitReported,
+  trackSql,
+  vetoCommit,
+} from './request/pending-work.ts'
 export { branchError } from './request/branch-errors.ts'
 export { callOutsideTransaction, findWriteRefusal, withoutXid } from './request/outside-writes.ts'
 export {

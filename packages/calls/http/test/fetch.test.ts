@@ -6,8 +6,8 @@ import { createServer, request as httpRequest, type IncomingMessage } from 'node
 import { text } from 'node:stream/consumers'
 import { test, type TestContext } from 'node:test'
 import { createFetch } from '@settee/boot'
-import { findSetteeError, runWithContext, Span } from '@settee/kit'
-import { transactions } from '@settee/tx'
+import { currentContext, findSetteeError, runWithContext, Span } from '@settee/kit'
+import { tcc, transactions } from '@settee/tx'
 import { propagateFetch } from '../src/fetch.ts'
 import { parseOrigins } from '../src/fetch/trusted-origins.ts'
 import { listenUntilEnd, startApp } from './support/applications.ts'
@@ -201,7 +201,7 @@ for (const [name, post] of Object.entries(posts)) {
     assert.deepEqual(paths, ['/v1/traces', '/api/1/envelope/', '/outside', '/declared'])
   })
 
-  test(`after a failed or lost request of ${name} to a trusted origin, nothing commits`, async (t) => {
+  test(`nothing commits after a request of ${name} that was lost, or may have failed halfway`, async (t) => {
     const { own, shop } = await startAll(t)
     const broken = await listenUntilEnd(
       t,
@@ -211,7 +211,20 @@ for (const [name, post] of Object.entries(posts)) {
     propagateFetch(context, { trustedOrigins: [own, broken] })
     const run = (url: string) => transactions(context).run({ name }, () => post(url).catch(() => 0))
     assert.equal(await run(own), 200)
-    await assert.rejects(run(`${own}/500?to=/`), { message: /did not report whether/ })
+    // Like a Java service, this server does not report whether it has written.
+    assert.equal(await run(`${own}/500?to=/`), 500)
+    const tx = transactions(context)
+    const write = tcc(tx, { name: 'write', try() {}, confirm() {}, cancel() {} })
+    const afterWrite = (writeContext: (xid: string) => object) =>
+      tx.run({ name }, async () => {
+        await runWithContext(writeContext(tx.currentXid()!), () => write({}))
+        return post(`${own}/500?to=/`)
+      })
+    assert.equal(await afterWrite(currentContext), 500)
+    await assert.rejects(
+      afterWrite((xid) => ({ xid })),
+      { message: /may have written/ },
+    )
     await assert.rejects(run(broken), { code: 'SETTEE_TX_ROLLED_BACK', message: /is unknown/ })
   })
 }

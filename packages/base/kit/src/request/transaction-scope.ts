@@ -22,6 +22,8 @@ export interface ScopeCheck {
 export interface ScopeCoordinator {
   /** Keeps a transaction that another process has begun from committing. Never rejects. */
   veto(xid: string, reason: string): Promise<boolean>
+  /** How many branches all processes have registered; undefined if unknown. Never rejects. */
+  countRegistrations(xid: string): Promise<number | undefined>
 }
 
 /** The header or attachment of a response that has the {@link callReport}. @format */
@@ -128,8 +130,24 @@ export class ScopePart {
     if (error !== undefined && report?.includes(callReport.conflict)) this.scope.hasConflict = true
     if (report?.includes(callReport.clean)) return this.cancelWrite()
     if (error === undefined) return
-    const when = report === undefined ? 'and did not report whether it' : 'after it'
-    this.scope.doom(`${name} failed ${when} had written`, error)
+    if (report === undefined) this.#askCoordinator(name, error)
+    else this.scope.doom(`${name} failed after it had written`, error)
+  }
+
+  /** A call that has failed without a report is harmless if only this scope has any branches. */
+  #askCoordinator(name: string, error: unknown): void {
+    const { scope } = this
+    const { coordinator, registrationCount, xid } = scope
+    const doom = (): void => scope.doom(`${name} failed, and may have written`, error)
+    if (coordinator === undefined) return doom()
+    const answer = coordinator
+      .countRegistrations(xid)
+      .then((count) => (count === registrationCount ? this.cancelWrite() : doom()))
+    const run = async (): Promise<void> => {
+      await answer
+      if (scope.doomedBy !== undefined) throw scope.doomedBy
+    }
+    scope.checkOf(answer, () => ({ run }))
   }
 
   /** The outcome of a call is unknown, and the call may still be running. */
@@ -165,8 +183,10 @@ export class TransactionScope {
   hasEnded = false
   /** Set by the `tx.run` that has begun the transaction. Other scopes have only joined it. */
   owner: { readonly name: string; readonly timeoutMs: number } | undefined
-  /** The connection through which the scope has written. */
+  /** The connection through which the scope has begun the transaction, or has written. */
   coordinator: ScopeCoordinator | undefined
+  /** The registrations of this scope that the coordinator has confirmed. */
+  registrationCount = 0
   /** Why the transaction must not commit. */
   doomedBy: SetteeError | undefined
   /** Names the first write that the function of the scope has not awaited. */

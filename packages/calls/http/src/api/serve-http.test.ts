@@ -316,7 +316,9 @@ test('authentication comes first, and only a trusted caller passes on its xid an
     ),
   ])
   const headers = { tx_xid: '127.0.0.1:1:7', baggage: 'tier=gold' }
-  assert.deepEqual((await send('POST /who', { headers })).json, [null, null])
+  assert.equal((await send('POST /who', { headers })).status, 400)
+  const { baggage } = headers
+  assert.deepEqual((await send('POST /who', { headers: { baggage } })).json, [null, null])
   assert.equal((await send('POST /inner/who', { headers, body: '{broken' })).status, 401)
   const trusted = await send('POST /inner/who', {
     headers: { ...headers, authorization: 'Bearer a' },

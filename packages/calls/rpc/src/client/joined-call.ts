@@ -23,10 +23,16 @@ export function followJoinedCall(part: ScopePart, qualifiedName: string, call: O
       const name = `the call of ${qualifiedName}`
       if (call.report !== undefined) part.endCall(name, call.report, error)
       else if (!call.wasSent || isNotExecuted(error) || isRefusal(error)) part.cancelWrite()
-      else if (isSetteeError(error) && lostCodes.has(error.code)) part.loseCall(name, error)
+      else if (isLost(error)) part.loseCall(name, error)
       else part.endCall(name, undefined, error)
     },
   )
+}
+
+/** A sidecar or gateway answers with an error of its own when it has lost the call. */
+function isLost(error: unknown): boolean {
+  if (!isSetteeError(error)) return false
+  return lostCodes.has(error.code) || /^SETTEE_(?:MESH|GATEWAY)_/.test(error.code)
 }
 
 function isRefusal(error: unknown): boolean {

@@ -42,6 +42,8 @@ interface Grpc {
 
 type InterceptingCallClass<Inner, Call> = new (inner: Inner, hooks: never) => Call
 
+/** CANCELLED, DEADLINE_EXCEEDED and UNAVAILABLE: the handler may still be running. */
+const lostCodes: ReadonlySet<number> = new Set([1, 4, 14])
 const codes = { ok: 0, cancelled: 1, unimplemented: 12, internal: 13 } as const
 /**
  * The statuses that count as a failure of the server. By the conventions of OpenTelemetry, all
@@ -173,6 +175,7 @@ function endJoinedCall(part: ScopePart, method: string, { code, details, metadat
   const report = metadata?.getMap()[reportHeader] as string | undefined
   const error = code === codes.ok ? undefined : failure(details)
   if (report === undefined && code === codes.unimplemented) part.cancelWrite()
+  else if (report === undefined && lostCodes.has(code)) part.loseCall(name, error)
   else part.endCall(name, report, error)
 }
 

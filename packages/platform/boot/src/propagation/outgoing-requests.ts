@@ -105,7 +105,10 @@ class JoinedCall {
   }
 
   answer(status: number, report: string | undefined): void {
+    this.#wasSent = true
     const error = status >= 400 ? failure(`status ${status}`) : undefined
+    // A proxy has given up, and the service may still be running.
+    if (report === undefined && (status === 502 || status === 504)) return this.fail(error)
     this.#part?.endCall(this.#name, report ?? (this.#isSafe ? callReport.clean : undefined), error)
     this.#part = undefined
   }

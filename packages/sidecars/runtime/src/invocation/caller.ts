@@ -98,7 +98,8 @@ export class Caller {
     }
     const options = { ...limits, clock: this.#runtime.ctx.clock, onResponse }
     this.#running.add(call)
-    const receive = () => this.#targets.use(contractOf(id), (target) => receiveEvents(target, invocation, options))
+    const receive = () =>
+      this.#targets.use(contractOf(id), (target) => receiveEvents(target, invocation, options))
     invokeJoined(this.#runtime.ctx, receive)
       .finally(() => this.#running.delete(call))
       .catch((error: unknown) => reject(explainFailure(error, id)))
@@ -126,9 +127,12 @@ export class Caller {
     this.#running.add(call)
     try {
       if (!isAppId(id)) throw badRequest('dapr-app-id must be an app id')
-      await invokeJoined(this.#runtime.ctx, () => this.#targets.use(contractOf(id), async (target) => {
-        for await (const response of target.proxy(listItems(), options)) await onResponse(response)
-      }))
+      await invokeJoined(this.#runtime.ctx, () =>
+        this.#targets.use(contractOf(id), async (target) => {
+          for await (const response of target.proxy(listItems(), options))
+            await onResponse(response)
+        }),
+      )
     } catch (error) {
       throw explainFailure(error, id)
     } finally {

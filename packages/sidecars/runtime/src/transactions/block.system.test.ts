@@ -28,7 +28,10 @@ test('transactions and TCC routes', async (t) => {
   const slowCall = Promise.withResolvers<void>()
   const app = await startHttpApp(async (request) => {
     received.push(request)
-    if (request.path === '/half') await stock.request('POST', '/v1.0/publish/pubsub/half', '1', { 'tx-xid': String(request.headers['tx-xid']) })
+    if (request.path === '/half')
+      await stock.request('POST', '/v1.0/publish/pubsub/half', '1', {
+        'tx-xid': String(request.headers['tx-xid']),
+      })
     if (request.path === '/slow') await slowCall.promise
     return { status: Number(request.headers['x-status'] ?? 200), body: 'reply' }
   })
@@ -77,19 +80,22 @@ test('transactions and TCC routes', async (t) => {
     assert.deepEqual(pathsOf(xid), ['/Reserve/', '/cancel'])
   })
 
-  await t.test('a failed try or call prevents the commit, unless the call has written nothing', async () => {
-    for (const [path, outcome, paths] of [
-      ['reserve', [409, 'rolledBack'], ['/reserve', '/cancel']],
-      ['half', [409, 'rolledBack'], []],
-      ['other', [200, 'committed'], []],
-    ] as const) {
-      const xid = await begin()
-      assert.equal((await invoke('stock', path, xid, '', { 'x-status': '409' })).status, 409)
-      assert.deepEqual(await end(xid, 'commit'), outcome)
-      await until(async () => (await status(xid)).isFinished)
-      assert.deepEqual(pathsOf(xid), paths)
-    }
-  })
+  await t.test(
+    'a failed try or call prevents the commit, unless the call has written nothing',
+    async () => {
+      for (const [path, outcome, paths] of [
+        ['reserve', [409, 'rolledBack'], ['/reserve', '/cancel']],
+        ['half', [409, 'rolledBack'], []],
+        ['other', [200, 'committed'], []],
+      ] as const) {
+        const xid = await begin()
+        assert.equal((await invoke('stock', path, xid, '', { 'x-status': '409' })).status, 409)
+        assert.deepEqual(await end(xid, 'commit'), outcome)
+        await until(async () => (await status(xid)).isFinished)
+        assert.deepEqual(pathsOf(xid), paths)
+      }
+    },
+  )
 
   await t.test('the largest try is stored, and a larger one prevents the commit', async () => {
     const path = `reserve?${'q'.repeat(1980)}`

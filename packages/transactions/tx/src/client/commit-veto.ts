@@ -29,6 +29,7 @@ interface VetoPorts {
 
 /** @format */
 const vetoResource = { resourceId: 'failed-call', branchType: BranchType.TCC }
+const emptyBranch = { ...vetoResource, lockKeys: '', lockWaitMs: 0, holdsRowLocks: false }
 
 export class CommitVeto implements ScopeCoordinator {
   readonly #ports: VetoPorts
@@ -51,19 +52,25 @@ export class CommitVeto implements ScopeCoordinator {
     }
   }
 
+  /** The position that a further branch would get is that number; see held-branches.ts. */
+  async countRegistrations(xid: string): Promise<number | undefined> {
+    const { resources, link } = this.#ports
+    if (link.isReady && !readsFormerIds(link.serverVersion)) return undefined
+    if (!link.isReady) link.register()
+    return resources.findPosition({ ...emptyBranch, xid }, '{}').catch(() => undefined)
+  }
+
   async #send(xid: string, statement: string): Promise<unknown> {
     const { manager, resources, link } = this.#ports
+    // Before the first connection, the kind of the coordinator is unknown.
     if (!readsFormerIds(link.serverVersion)) return manager.rollback(xid, statement)
     if (!this.#hasResource) this.#addResource()
     const registration: InternalRegistration = {
-      ...vetoResource,
+      ...emptyBranch,
       xid,
       statement,
       reportsPhaseOne: true,
       hasCancel: false,
-      lockKeys: '',
-      lockWaitMs: 0,
-      holdsRowLocks: false,
     }
     return resources.registerBranch(registration)
   }

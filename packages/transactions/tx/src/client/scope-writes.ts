@@ -35,6 +35,7 @@ export class ScopeWrites {
       isCounted = true
       scope.coordinator = this.coordinator
       const branchId = await send(registration)
+      scope.registrationCount++
       scope.isLockRefused = false
       if (scope.state === 'closing') scope.noteMissingAwait(name)
       return branchId

@@ -5,6 +5,7 @@ import {
   PendingWork,
   runWithContext,
   type RequestContext,
+  type ScopeCoordinator,
   type SetteeError,
   type Span,
   type TransactionScope,
@@ -39,6 +40,7 @@ export interface NewTransaction {
 export interface RunnerPorts extends HeldBranchesPorts {
   readonly xids: ReservedXids
   readonly afterCommit: AfterCommit
+  readonly veto: ScopeCoordinator
   readonly onWarning: (error: unknown) => void
 }
 
@@ -80,6 +82,7 @@ export class TransactionRunner {
     const pendingWork = new PendingWork(context)
     const scope = pendingWork.scope!
     scope.owner = options
+    scope.coordinator = this.#ports.veto
     options.onBegin?.(scope)
     let result: Result
     try {

@@ -223,8 +223,8 @@ export class SeataTx implements Tx {
     const afterCommit = (this.#afterCommit = new AfterCommit({ manager, link, log }))
     this.#veto = resources.writes.coordinator = new CommitVeto({ manager, resources, link, log })
     scopeCoordinators.add(this.#veto)
-    const xids = this.#xids
-    this.#ports = { manager, resources, link, currentTurn, onWarning, afterCommit, xids }
+    const [xids, veto] = [this.#xids, this.#veto]
+    this.#ports = { manager, resources, link, currentTurn, onWarning, afterCommit, xids, veto }
     this.#runner = new TransactionRunner(this.#ports)
     this.resources = this.#createHost(options.meter ?? silentMeter, log)
     this.#managerLink.register()
