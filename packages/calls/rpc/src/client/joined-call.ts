@@ -1,7 +1,7 @@
 /** Tells the caller's global transaction how each attempt of a call has ended. */
 import { isSetteeError, type ScopePart } from '@settee/kit/internal'
 import { isAccessRefusal, isNotExecuted, isPassedOn } from '../errors.ts'
-import type { OutgoingCall } from './transport.ts'
+import type { CalledProvider, OutgoingCall } from './transport.ts'
 
 const lostCodes: ReadonlySet<string> = new Set([
   'SETTEE_RPC_CANCELLED',
@@ -15,7 +15,12 @@ const refusalCodes: ReadonlySet<string> = new Set([
 ])
 
 /** Call it before anything else awaits the response. */
-export function followJoinedCall(part: ScopePart, qualifiedName: string, call: OutgoingCall): void {
+export function followJoinedCall(
+  part: ScopePart,
+  qualifiedName: string,
+  call: OutgoingCall,
+  provider: CalledProvider,
+): void {
   part.beginCall()
   call.response.then(
     () => part.endCall(qualifiedName, call.report),
@@ -24,6 +29,8 @@ export function followJoinedCall(part: ScopePart, qualifiedName: string, call: O
       if (call.report !== undefined) part.endCall(name, call.report, error)
       else if (!call.wasSent || isNotExecuted(error) || isRefusal(error)) part.cancelWrite()
       else if (isLost(error)) part.loseCall(name, error)
+      // No xid crosses a gateway, and the gateway itself keeps a failed try from committing.
+      else if (provider.parameters.has('settee-gateway')) part.cancelWrite()
       else part.endCall(name, undefined, error)
     },
   )
@@ -32,7 +39,7 @@ export function followJoinedCall(part: ScopePart, qualifiedName: string, call: O
 /** A sidecar or gateway answers with an error of its own when it has lost the call. */
 function isLost(error: unknown): boolean {
   if (!isSetteeError(error)) return false
-  return lostCodes.has(error.code) || /^SETTEE_(?:MESH|GATEWAY)_/.test(error.code)
+  return lostCodes.has(error.code) || error.code.startsWith('SETTEE_MESH_')
 }
 
 function isRefusal(error: unknown): boolean {

@@ -435,7 +435,7 @@ export class MethodCaller implements CalledMethod {
     if (!transport.isOpen) return new UnsentCall(connectionClosedError(this.where, endpoint))
     const call = transport.call(this, provider, request, context, { timeoutMs, nowMs })
     const part = context.xid === undefined ? undefined : currentPart(context)
-    if (part !== undefined) followJoinedCall(part, this.where, call)
+    if (part !== undefined) followJoinedCall(part, this.where, call, provider)
     return call
   }
 }
