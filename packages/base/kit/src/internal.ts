@@ -29,6 +29,7 @@ export {
   trackSql,
   vetoCommit,
 } from './request/pending-work.ts'
+export { noteSqlError } from './request/pending-work.ts'
 export { branchError } from './request/branch-errors.ts'
 export { callOutsideTransaction, findWriteRefusal, withoutXid } from './request/outside-writes.ts'
 export {

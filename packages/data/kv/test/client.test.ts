@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
-import { Secret, type StandardSchema } from '@settee/kit'
+import { runWithContext, Secret, type StandardSchema } from '@settee/kit'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import { connectKv, type KvChange, type KvClient, type KvWatch } from '../src/index.ts'
@@ -29,6 +29,19 @@ async function listPages(kv: KvClient, limit: number, reverse: boolean): Promise
   } while (cursor !== undefined)
   return keys
 }
+
+test('inside a global transaction, a write is refused and a read works', async (t) => {
+  const kv = await (await KvCluster.start(t, 'a')).connect()
+  await kv.put('voucher', 'unused')
+  await runWithContext({ xid: 'host:1:2' }, async () => {
+    const refusal = { code: 'SETTEE_TX_PROPAGATION' }
+    await assert.rejects(kv.put('voucher', 'spent'), refusal)
+    await assert.rejects(kv.delete('voucher'), refusal)
+    await assert.rejects(kv.transaction({ do: [{ delete: 'voucher' }] }), refusal)
+    await kv.transaction({ do: [{ get: 'voucher' }] })
+    assert.equal(textOf(await kv.get('voucher')), 'unused')
+  })
+})
 
 test('keys, scans and transactions work over three ranges', async (t) => {
   const kv = await (await KvCluster.start(t, 'a', { splitKeys: ['h', 'é'] })).connect()

@@ -8,6 +8,7 @@ import {
   coverResult,
   currentContext,
   callWithContext,
+  noteSqlError,
   trackSql,
   type RequestContext,
 } from '@settee/kit/internal'
@@ -45,8 +46,17 @@ const firstWords = /^\s*[a-z]+(?: +(?:into |from )? *[a-z_"`][\w."`]*)?/i
  */
 export function trackStatement<Result>(text: unknown, result: Promise<Result>): Promise<Result> {
   if (currentContext().xid === undefined) return result
+  return trackSql(nameStatement(text), result)
+}
+
+/** Call it if the promise that {@link trackStatement} got does not reject with the error. */
+export function noteStatementError(text: unknown, error: unknown): void {
+  noteSqlError(nameStatement(text), error)
+}
+
+function nameStatement(text: unknown): string {
   const [name = 'a statement'] = typeof text === 'string' ? (firstWords.exec(text) ?? []) : []
-  return trackSql(name.trim(), result)
+  return name.trim()
 }
 
 /** Calls a pool's method that lends a connection, and counts the wait as a statement. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { describe, it, type TestContext } from 'node:test'
 import type { SetteeError } from '@settee/kit'
+import { txError } from '@settee/tx/internal/resource'
 import { startStepTest, stepKinds } from '../test/support/step-kinds.ts'
 import { day, fail, WorkflowFixture } from '../test/support/workflow-fixture.ts'
 import { barrier, defineWorkflow, retryAfter, transactions, type Step } from './index.ts'
@@ -67,6 +68,19 @@ describe('a repeated step', () => {
     })
     await fixture.result(workflow)
     assert.deepEqual(paid, [0, 1, 2])
+  })
+
+  it('commits a transaction once that has run again after a conflict, and refuses tx.begin', async (t) => {
+    const [tx, runs] = [transactions(fixture.test.app.context), [] as number[]]
+    const workflow = await startLoop(t, 'conflicting', async (page, step) => {
+      await assert.rejects(tx.begin({ name: 'by hand' }), { code: 'SETTEE_TX_PROPAGATION' })
+      await tx.run({ name: 'pay', key: page, retryOnConflict: true }, async () => {
+        if (runs.push(page) === 2) throw txError('SETTEE_TX_LOCK_CONFLICT', 'the row is held')
+      })
+      failAtSecond(page, step)
+    })
+    await fixture.result(workflow)
+    assert.deepEqual(runs, [0, 1, 1, 2])
   })
 
   it("does not take the first page's numbered transaction for that of a later page", async (t) => {

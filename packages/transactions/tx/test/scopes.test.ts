@@ -71,6 +71,15 @@ describe('a caught error', () => {
   })
 })
 
+test('a write after the timeout names the timeout, and not the coordinator', async (t) => {
+  const { tx, write } = open(t)
+  const late = async (): Promise<unknown> => {
+    await until(() => performance.now() > currentContext().deadlineMs!)
+    return write('late')
+  }
+  await assert.rejects(tx.run({ name, timeoutMs: 50 }, late), { code: 'SETTEE_TX_TIMEOUT' })
+})
+
 describe('tx.outside and tx.afterCommit', () => {
   test('run without the xid, and the latter only after a commit', async (t) => {
     const { tx, logged } = open(t)

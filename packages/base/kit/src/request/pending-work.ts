@@ -49,6 +49,11 @@ export function trackSql<Result>(name: string, work: Promise<Result>): Promise<R
   return currentPendingWork()?.track(name, work, true) ?? work
 }
 
+/** For a driver that passes the error of a statement to a callback, and not to its tracked promise. */
+export function noteSqlError(name: string, error: unknown): void {
+  currentPendingWork()?.noteError(name, error)
+}
+
 /**
  * Registers a failure that no exception reports. The function that runs in `context` fails with
  * `message`, unless the returned function has been called.
@@ -140,7 +145,7 @@ export class PendingWork {
         return result
       },
       (error: unknown) => {
-        this.#noteError(name, error)
+        this.noteError(name, error)
         if ((this as CoveredWork)[isReported]) tracked.catch(() => {})
         this.#remove(tracked, isStatement)
         throw error
@@ -210,7 +215,8 @@ export class PendingWork {
     this.#onSettled?.()
   }
 
-  #noteError(name: string, error: unknown): void {
+  /** @internal */
+  noteError(name: string, error: unknown): void {
     const { scope } = this
     if (scope === undefined) return
     if (isConflict(error)) scope.hasConflict = true

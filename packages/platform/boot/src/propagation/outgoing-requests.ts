@@ -149,7 +149,8 @@ function onNodeRequest({ request }: { readonly request: ClientRequest }): void {
   request.prependOnceListener('socket', (socket) => {
     const header = (name: string): string | undefined => request.getHeader(name)?.toString()
     const verdict = judge({ method: request.method, url, header }, context)
-    if (!(verdict instanceof JoinedCall)) return void (verdict && request.destroy(verdict))
+    if (verdict === undefined) return
+    if (!(verdict instanceof JoinedCall)) return void request.destroy(verdict)
     if (socket.connecting) socket.once('connect', () => verdict.send())
     else verdict.send()
     followNodeRequest(request, verdict, context)

@@ -125,7 +125,9 @@ export function joinRequest(
       if (status >= 400 || error !== undefined || scope.state === 'failed')
         return pendingWork.abandon(error ?? failure(`status ${status}`))
       if (scope.hasEnded) return undefined
-      return pendingWork.isEmpty ? void scope.end('returned') : finish()
+      if (!pendingWork.isEmpty) return finish()
+      scope.end('returned')
+      return undefined
     },
     report: () => scope!.report,
     hasPendingWork: () => !pendingWork.isEmpty,

@@ -9,7 +9,12 @@
  * connections, and would miss bundled copies of the driver.
  */
 import { branchXid } from '@settee/kit/internal'
-import { bindListeners, keepContext, trackStatement } from '../caller-context.ts'
+import {
+  bindListeners,
+  keepContext,
+  noteStatementError,
+  trackStatement,
+} from '../caller-context.ts'
 import { refuse } from '../refuse.ts'
 import { StatementQueue } from './statement-queue.ts'
 import { Mysql2Call } from './mysql2-call.ts'
@@ -222,6 +227,7 @@ export class Mysql2Interception {
       this.#atConnection ??= this.#connectAt(this.session)
       await this.#atConnection.handle(call)
     } catch (error) {
+      noteStatementError(call.sql, error)
       call.fail(error)
       return
     }

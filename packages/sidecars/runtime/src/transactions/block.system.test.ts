@@ -22,16 +22,19 @@ const routes = { try: '/reserve', confirm: '/confirm', cancel: '/cancel' }
 const resources = [resource('TccAction', 'reserve', routes)]
 const binary = Buffer.from([0, 255, 254, 13, 10, 128])
 
+/** Publishes in the transaction of an invocation, as its handler would. */
+function publishIn(runtime: Parameters<typeof transactionClient>[0], { headers }: Received) {
+  const xid = String(headers['tx-xid'])
+  return runtime.request('POST', '/v1.0/publish/pubsub/half', '1', { 'tx-xid': xid })
+}
+
 test('transactions and TCC routes', async (t) => {
   const { startRuntime, startHttpApp, startApp } = await startEnvironment(t)
   const received: Received[] = []
   const slowCall = Promise.withResolvers<void>()
   const app = await startHttpApp(async (request) => {
     received.push(request)
-    if (request.path === '/half')
-      await stock.request('POST', '/v1.0/publish/pubsub/half', '1', {
-        'tx-xid': String(request.headers['tx-xid']),
-      })
+    if (request.path === '/half') await publishIn(stock, request)
     if (request.path === '/slow') await slowCall.promise
     return { status: Number(request.headers['x-status'] ?? 200), body: 'reply' }
   })

@@ -62,7 +62,7 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
     try {
       const result = await pending
       statement?.enterDriver()
-      if (result === undefined) send()
+      if (result === undefined) sendTracked(query, send)
       else await deliverResult(sql, query, result)
     } catch (error) {
       query.reject(error)
@@ -191,4 +191,11 @@ function wrapOutsideScope<Sql extends JsSql & { savepoint?: Work }>(
     return savepoint(...args.slice(0, -1), wrappedWork as never)
   })
   return scope
+}
+
+/** A function that nobody awaits may write after this read, so the transaction waits for it. */
+function sendTracked(query: JsQuery, send: () => void): void {
+  // The promise of a cursor does not settle.
+  if (query.cursorFn === undefined) void trackStatement(query.strings[0], query.catch(ignoreError))
+  send()
 }
