@@ -205,13 +205,14 @@ test('publish and subscribe over HTTP', async (t) => {
     const publishBoth = async (data: string) => {
       const xid = currentContext().xid!
       await publish('pubsub/paid?metadata.partitionKey=k', data, { ...asText, 'tx-xid': xid })
-      await publish(`pubsub/paid?metadata.partitionKey=k&metadata.tx-xid=${xid}`, data, asText)
+      const path = `pubsub/paid?metadata.partitionKey=k&metadata.tx-xid=${xid}`
+      await tx.outside(() => publish(path, data, asText))
     }
     const failing = () => publishBoth('no').then(() => Promise.reject(new Error('cancelled')))
     await assert.rejects(tx.run({ name: 'pay' }, failing), /cancelled/)
     await tx.run({ name: 'pay' }, async () => {
       await publishBoth('yes')
-      await publish('pubsub/paid?metadata.partitionKey=k', 'before', asText)
+      await tx.outside(() => publish('pubsub/paid?metadata.partitionKey=k', 'before', asText))
       assert.equal((await take('/paid'))[0]!.event['data'], 'before')
     })
     for (const { event, headers, body } of await take('/paid', 2)) {
