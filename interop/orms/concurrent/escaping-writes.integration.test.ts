@@ -109,7 +109,7 @@ suite('a lazy write', () => {
         run(() => void build(++lastId)),
         neverStarted,
       )
-      await run(async () => void (await build(++lastId)))
+      await run(() => build(++lastId))
       assert.ok(await isStored(lastId))
     })
   }
@@ -131,11 +131,9 @@ suite('a lazy write', () => {
       await prisma.$transaction([prisma.entry.create({ data: { id: ++lastId } })])
       db.delete(entry).toSQL()
       builder('entry').delete().toSQL()
-      void [
-        db.select().from(entry),
-        builder('entry'),
-        prisma.entry.findUnique({ where: { id: 1 } }),
-      ]
+      void db.select().from(entry)
+      void builder('entry')
+      void prisma.entry.findUnique({ where: { id: 1 } })
     })
     assert.ok(await isStored(lastId))
   })

@@ -92,7 +92,9 @@ function watchKnexBuilder(builder: object): void {
   Object.defineProperty(builder, '_timeout', {
     configurable: true,
     get: () => (noteStarted(builder), timeout),
-    set: (value: unknown) => void (timeout = value),
+    set(value: unknown) {
+      timeout = value
+    },
   })
   override(builder, 'clone', startsQuery(Reflect.get(builder, 'clone') as Method))
 }

@@ -1,6 +1,5 @@
 /** What every driver must do with a write that would escape a global transaction or a barrier. */
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { outsideTransactions, type Barrier, type Tx } from '@settee/tx'
 import { addOne, counting } from '../barrier/cases.ts'
 

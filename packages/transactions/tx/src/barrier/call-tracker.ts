@@ -76,9 +76,11 @@ const sourcesByAttempt = new WeakMap<object, Map<string, object>>()
  * attempt: the two are one database, and the second call would skip its work.
  */
 export function watchRecords(attempt: object, source: object): (record: string) => void {
-  const sources = sourcesByAttempt.getOrInsertComputed(attempt, () => new Map())
+  const sources = sourcesByAttempt.get(attempt) ?? new Map<string, object>()
+  sourcesByAttempt.set(attempt, sources)
   return (record) => {
-    if (sources.getOrInsert(record, source) === source) return
+    if (!sources.has(record)) sources.set(record, source)
+    if (sources.get(record) === source) return
     throw badOption(
       "two barriers on one database were passed with the same key and name, so the second would skip its work; give it a name of its own, as in once(key, 'credit', work)",
     )

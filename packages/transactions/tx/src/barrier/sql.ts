@@ -36,17 +36,6 @@ const ddls = { settee_barrier: barrierDdl, tcc_fence_log: fenceDdl }
 export function sqlStore(
   database: DriverDatabase<unknown>,
 ): Store<((connection: unknown) => unknown) | SqlStatement> {
-  async function transact<Result>(run: (connection: unknown) => Promise<Result>): Promise<Result> {
-    let outcome: { readonly result: Result } | undefined
-    await database.transaction(async (connection) => {
-      outcome = { result: await run(connection) }
-    })
-    if (outcome !== undefined) return outcome.result
-    throw badOption(
-      'the transaction() of a barrier must await its callback, and reject when the callback does',
-    )
-  }
-
   return {
     canFence: true,
     async pass(barrierCall, given) {
@@ -83,7 +72,7 @@ export function sqlStore(
         return previousState
       }
       // An ORM may call back in another context.
-      return scope.claim(() => transact((one) => scope.claim(() => claimAndWork(one))))
+      return scope.claim(() => transact(database, (one) => scope.claim(() => claimAndWork(one))))
     },
     results: {
       async write(connection, barrierCall, text) {
@@ -95,14 +84,14 @@ export function sqlStore(
       },
       async read(barrierCall) {
         const { readResult } = await import('./results.ts')
-        return transact((connection) =>
+        return transact(database, (connection) =>
           readResult(createStatements(database, connection, 'settee_barrier'), barrierCall),
         )
       },
     },
     async *forget(seconds, batchCount) {
       for (let count = batchCount; count === batchCount;) {
-        count = await transact((connection) =>
+        count = await transact(database, (connection) =>
           deleteOld(createStatements(database, connection, 'settee_barrier'), seconds, batchCount),
         )
         yield count
@@ -111,6 +100,20 @@ export function sqlStore(
       }
     },
   }
+}
+
+async function transact<Result>(
+  database: BarrierDatabase<unknown>,
+  run: (connection: unknown) => Promise<Result>,
+): Promise<Result> {
+  let outcome: { readonly result: Result } | undefined
+  await database.transaction(async (connection) => {
+    outcome = { result: await run(connection) }
+  })
+  if (outcome !== undefined) return outcome.result
+  throw badOption(
+    'the transaction() of a barrier must await its callback, and reject when the callback does',
+  )
 }
 
 function createStatements(
