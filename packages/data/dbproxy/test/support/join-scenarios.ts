@@ -77,6 +77,18 @@ function testMode(mode: string): void {
     await client.query(pay, 7, 101)
     await client.query('COMMIT')
   }
+  test(`${mode}: in tx.run, an unwrapped client writes only while it has joined`, async () => {
+    await client[Symbol.asyncDispose]()
+    client = await connect(proxy.url, (driver) => driver)
+    const isRefused = () => assert.rejects(client.query(pay, 1, 1), /unwrapped/)
+    await cluster.tx.run({ name: 'transfer' }, async () => {
+      await isRefused()
+      await transfer(cluster.tx.currentXid()!)
+      await isRefused()
+    })
+    await expectBalances('1=93 2=100 101=107 102=100')
+  })
+
   test(`${mode}: a global commit keeps the writes to two shards`, async () => {
     await commit(transfer)
     await expectBalances('1=93 2=100 101=107 102=100')

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { mysqlUndoLogDdl } from '@settee/at/mysql'
 import { postgresUndoLogDdl } from '@settee/at/postgres'
 import { processLogger } from '@settee/kit'
-import { createTx } from '@settee/tx'
+import { createTx, outsideTransactions } from '@settee/tx'
 import mysqlWithCallbacks from 'mysql2'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
@@ -53,9 +53,10 @@ export interface SqlClient extends AsyncDisposable {
   query(sql: string, ...values: (string | number | Buffer | null)[]): Promise<Rows>
 }
 
-export async function connect(url: string): Promise<SqlClient> {
+/** @param declare by default, the client stands for a program without Settee, whose writes are not checked. */
+export async function connect(url: string, declare = outsideTransactions): Promise<SqlClient> {
   if (url.startsWith('postgres')) {
-    const driver = new pg.Client(url).on('error', () => {})
+    const driver = declare(new pg.Client(url)).on('error', () => {})
     await driver.connect()
     const query: SqlClient['query'] = async (sql, ...values) => {
       let count = 0
@@ -65,7 +66,7 @@ export async function connect(url: string): Promise<SqlClient> {
     return { driver, query, [Symbol.asyncDispose]: () => driver.end() }
   }
   const options = { multipleStatements: true, supportBigNumbers: true, bigNumberStrings: true }
-  const driver = await mysql.createConnection({ uri: url, ...options })
+  const driver = declare(await mysql.createConnection({ uri: url, ...options }))
   driver.on('error', () => {})
   const query: SqlClient['query'] = async (sql, ...values) =>
     (await (values.length === 0 ? driver.query(sql) : driver.execute(sql, values)))[0] as Rows

@@ -39,7 +39,7 @@ export function noteClaim(scope: BarrierScope, statement: Statement, receiver: o
 export function findRefusal(context: RequestContext, statement: Statement): Error | undefined {
   const { handle, text, dialect } = statement
   const role = roleOf(handle)
-  const escapesTransaction = role === undefined && isInTransaction(context)
+  const escapesTransaction = role === undefined && isInTransaction(context) && !hasJoined(context, statement)
   const scope = findScopeOnDatabase(scopeOf(context), statement)
   const isOwnConnection = scope?.connection?.handle === handle
   const escapesBarrier = isOwnConnection
@@ -49,6 +49,19 @@ export function findRefusal(context: RequestContext, statement: Statement): Erro
   if (text !== undefined && (!isWrite(text, dialect) || stateTable.test(text))) return undefined
   if (!escapesBarrier) return unwrappedError(context, statement)
   return isOwnConnection ? scope!.createAbortError(scope!.abort!.cause) : besideBarrierError()
+}
+
+/** The xid that the open local transaction of a connection has passed to the database proxy. */
+const joinedXids = new WeakMap<object, string | undefined>()
+const joinCall = /\bselect\s+settee_join\s*\(/i
+const transactionEnd = /(?:^|;)\s*(?:commit|end|abort|begin|start|rollback(?!\s+(?:\w+\s+)?to\b))\b/i
+
+/** Whether the proxy undoes the statement. Also follows the joins of the connection. */
+function hasJoined({ xid }: RequestContext, { handle, text = '' }: Statement): boolean {
+  if (joinCall.test(text)) joinedXids.set(handle, xid)
+  if (joinedXids.get(handle) !== xid) return false
+  if (transactionEnd.test(text.slice(Math.max(text.search(joinCall), 0)))) joinedXids.delete(handle)
+  return true
 }
 
 /**
