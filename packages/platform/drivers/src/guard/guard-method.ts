@@ -1,9 +1,9 @@
 /** Puts the checks of verdict.ts in front of a driver's method that sends a statement. */
-import { currentContext } from '@settee/kit/internal'
+import { callWithContext, currentContext } from '@settee/kit/internal'
 import { bindCallbacks } from '../caller-context.ts'
 import { callWithoutScope, scopeOf, type BarrierScope } from './barrier-scope.ts'
-import { ownerOf, roleOf, setRole, type Method } from './handles.ts'
-import { findRefusal, isInTransaction, noteClaim, type Statement } from './verdict.ts'
+import { ownerOf, roleOf, type Method } from './handles.ts'
+import { findRefusal, isInTransaction, noteClaim, toRoutedContext, type Statement } from './verdict.ts'
 import type { SqlDialect } from './write-statement.ts'
 
 /** How to read the calls on one class of a driver. */
@@ -28,14 +28,15 @@ export function guardConnection<Receiver extends object>(
   kind: HandleKind<Receiver>,
   method: Method,
 ): Method {
-  return function (this: Receiver, ...given: unknown[]) {
+  return function guarded(this: Receiver, ...given: unknown[]): unknown {
     const context = currentContext()
     const scope = scopeOf(context)
     const handle = kind.handleOf?.(this) ?? this
     if (scope === undefined && roleOf(handle) === 'wrapped') return method.apply(this, given)
     let args = bindCallbacks(given)
     if (scope === undefined && !isInTransaction(context)) return method.apply(this, args)
-    if (kind.isRouter?.(this)) setRole(handle, 'wrapped')
+    if (isInTransaction(context) && kind.isRouter?.(this))
+      return callWithContext(toRoutedContext(context), () => guarded.apply(this, args))
     const statement = describe(kind, this, args)
     if (scope !== undefined) noteClaim(scope, statement, this)
     const refusal = findRefusal(context, statement)

@@ -25,8 +25,17 @@ const barrierTable = /\b(?:settee_barrier|tcc_fence_log)\b/
 const stateTable = /\bsettee_state/
 
 /** Whether a write in this context must be undone if a global transaction rolls back. */
-export function isInTransaction({ xid, tccTryXid }: RequestContext): boolean {
-  return xid !== undefined && xid !== tccTryXid
+export function isInTransaction(context: RoutedContext): boolean {
+  const { xid } = context
+  return xid !== undefined && xid !== context.tccTryXid && xid !== context[routedXid]
+}
+
+const routedXid: unique symbol = Symbol.for('settee.routedXid')
+type RoutedContext = RequestContext & { readonly [routedXid]?: string | undefined }
+
+/** The context in which a sharded pool works. It makes a branch of each shard, wrapped or not. */
+export function toRoutedContext(context: RequestContext): RequestContext {
+  return { ...context, [routedXid]: context.xid } as RoutedContext
 }
 
 /** Records the connection of a barrier, if the statement is its claim. */
