@@ -43,8 +43,8 @@ test('a standby serves reads when it has caught up, and takes over with its prep
 
   const old = shard.primary
   await prepareAll(tx, [await beginOn(shard, 'UPDATE note SET n = -2')], async () => {
-    await pair.holdBack()
-    await pair.failOver()
+    await tx.outside(() => pair.holdBack())
+    await tx.outside(() => pair.failOver())
     shard.suspect(old)
     await until(() => shard.primary !== old)
   })

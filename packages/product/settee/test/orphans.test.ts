@@ -45,7 +45,7 @@ async function settle(account: Account, choice: 'undo' | 'keep'): Promise<unknow
           debit: (amount) =>
             tx.run({ name: 'debit' }, async () => {
               await pool.query(`UPDATE accounts SET balance = balance - ${amount}`)
-              await account.outside(keepUndoLog)
+              await tx.outside(() => account.outside(keepUndoLog))
             }),
         }
       }),

@@ -164,7 +164,9 @@ function testCommits(): void {
   test("inside of the application's tx.run, writes end with it", async () => {
     await reset()
     const write = (): Promise<unknown> => run('UPDATE account SET money = 8 WHERE id = 2')
-    const failing = cluster.tx.run({ name: 'fails' }, () => write().then(() => assert.fail('wanted')))
+    const failing = cluster.tx.run({ name: 'fails' }, () =>
+      write().then(() => assert.fail('wanted')),
+    )
     await assert.rejects(failing, /wanted/)
     assert.deepEqual(await money(), [100, 100, 100, 100])
     await cluster.tx.run({ name: 'succeeds' }, write)

@@ -3,7 +3,13 @@ import { callWithContext, currentContext } from '@settee/kit/internal'
 import { bindCallbacks } from '../caller-context.ts'
 import { callWithoutScope, scopeOf, type BarrierScope } from './barrier-scope.ts'
 import { ownerOf, roleOf, type Method } from './handles.ts'
-import { findRefusal, isInTransaction, noteClaim, toRoutedContext, type Statement } from './verdict.ts'
+import {
+  findRefusal,
+  isInTransaction,
+  noteClaim,
+  toRoutedContext,
+  type Statement,
+} from './verdict.ts'
 import type { SqlDialect } from './write-statement.ts'
 
 /** How to read the calls on one class of a driver. */

@@ -48,7 +48,8 @@ export function noteClaim(scope: BarrierScope, statement: Statement, receiver: o
 export function findRefusal(context: RequestContext, statement: Statement): Error | undefined {
   const { handle, text, dialect } = statement
   const role = roleOf(handle)
-  const escapesTransaction = role === undefined && isInTransaction(context) && !hasJoined(context, statement)
+  const escapesTransaction =
+    role === undefined && isInTransaction(context) && !hasJoined(context, statement)
   const scope = findScopeOnDatabase(scopeOf(context), statement)
   const isOwnConnection = scope?.connection?.handle === handle
   const escapesBarrier = isOwnConnection
@@ -63,7 +64,8 @@ export function findRefusal(context: RequestContext, statement: Statement): Erro
 /** The xid that the open local transaction of a connection has passed to the database proxy. */
 const joinedXids = new WeakMap<object, string | undefined>()
 const joinCall = /\bselect\s+settee_join\s*\(/i
-const transactionEnd = /(?:^|;)\s*(?:commit|end|abort|begin|start|rollback(?!\s+(?:\w+\s+)?to\b))\b/i
+const transactionEnd =
+  /(?:^|;)\s*(?:commit|end|abort|begin|start|rollback(?!\s+(?:\w+\s+)?to\b))\b/i
 
 /** Whether the proxy undoes the statement. Also follows the joins of the connection. */
 function hasJoined({ xid }: RequestContext, { handle, text = '' }: Statement): boolean {
