@@ -26,6 +26,7 @@ const transactionOptionNames: OptionNames<GlobalTransactionOptions> = {
   propagation: true,
   onRollback: true,
   retryOnConflict: true,
+  isolation: true,
   isOrderFixed: true,
 }
 

@@ -14,6 +14,16 @@ const definitions = {
   },
   'tx.lockWaited': { text: 'waited {waitedMs} ms for a row of {resourceId}' },
   'tx.branchRefused': { text: 'the branch of {clientId} in {resourceId} was refused: {error}' },
+  'tx.readRolledBack': { text: 'it has read rows that {xid} had changed, and that is rolled back' },
+  'tx.readUndecided': {
+    text: 'it has read rows that {xid} had changed, and that has not ended in time',
+  },
+  'tx.readDeadlock': {
+    text: 'it has read rows that {xid} had changed, and that is waiting for its locks',
+  },
+  'tx.readEachOther': {
+    text: 'it and another transaction have read each other\'s changes; they can commit together after "settee format raise"',
+  },
   'tx.sagaReport': { text: 'reported by the saga engine' },
   'tx.restart': { text: 'restart' },
   'tx.notConnected': {
@@ -74,6 +84,16 @@ const definitions = {
   },
   'tx.lockHeldByFailure': {
     text: 'could not acquire a global lock: {error}; an operator must repair or resolve the holder first, see settee incidents',
+  },
+  'tx.readConflict': { text: '{xid} cannot commit: {error}; run the whole transaction again' },
+  'tx.readTableRolledBack': {
+    text: 'it has read rows of {table} that {xid} had changed, and that is rolled back',
+  },
+  'tx.readMaybeRolledBack': {
+    text: 'it has read rows of {table}, and the coordinator cannot rule out that a change of them was rolled back',
+  },
+  'tx.gaveWay': {
+    text: 'the holder waits for a row that this local transaction has locked: {error}',
   },
   'tx.deadlock': { text: 'could not acquire a global lock because of a deadlock: {error}' },
   'tx.queryFailed': { text: 'a query has failed' },

@@ -1,5 +1,11 @@
 /** The coordinator as a module of the control plane. */
-import { defineModule, leaderMeter, type AppContext, type Module } from '@settee/boot/internal'
+import {
+  defineModule,
+  leaderMeter,
+  readFormatVersion,
+  type AppContext,
+  type Module,
+} from '@settee/boot/internal'
 import {
   archiveSettings,
   createModuleArchive,
@@ -107,6 +113,7 @@ export const tx: Module = defineModule({
       archive,
       carryPolicy: createCarryPolicy(ctx),
       localConfirms,
+      canCommitJointly: () => readFormatVersion(ctx) >= 6,
       ...(advertise !== '' && { advertisedAddress: advertise }),
       ...readLimits(settings),
       onFailed: fail,

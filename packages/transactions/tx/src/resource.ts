@@ -60,3 +60,6 @@ export {
 export { formatLockKeys, parseLockKeys } from './protocol/lock-key.ts'
 export { repairChoices } from './protocol/repair.ts'
 export { BranchStatus, BranchType } from './protocol/status.ts'
+export { databaseOf } from './protocol/branch-location.ts'
+export { anyName, type ChangedColumns, type ReadRows } from './protocol/reads.ts'
+export type { TrackedRead } from './client/read-set.ts'

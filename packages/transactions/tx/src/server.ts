@@ -42,7 +42,7 @@ import type { CarryPolicy } from './server/carried-requests.ts'
 import { ChannelTable } from './server/channel-table.ts'
 import { CoordinatorShell } from './server/coordinator.ts'
 import { routeBranchCall } from './server/branch-routing.ts'
-import { FormerIds } from './server/former-ids.ts'
+import { RelatedIds } from './server/related-ids.ts'
 import type { Forwarder } from './server/forwarder.ts'
 import type { LocalConfirms } from './server/local-confirms.ts'
 import { OperatorLog } from './server/operator-log.ts'
@@ -98,6 +98,8 @@ export interface TxServerOptions {
   readonly carryPolicy?: CarryPolicy
   /** Confirms carried branches in this process. The `tx` module passes one. Default: none. */
   readonly localConfirms?: Pick<LocalConfirms, 'call'>
+  /** Whether the installation has format version 6. The `tx` module passes it. Default: yes. */
+  readonly canCommitJointly?: () => boolean
   /** Limits of transactions, branches, locks and history. */
   readonly limits?: CoordinatorOptions
   /** Retries, breakers and calls in flight of phase two. */
@@ -202,6 +204,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   archive: true,
   carryPolicy: true,
   localConfirms: true,
+  canCommitJointly: true,
   limits: true,
   phaseTwo: true,
   lockQueue: true,
@@ -233,7 +236,7 @@ class SeataTxServer implements TxServer {
   readonly #shell: CoordinatorShell
   readonly #channels = new ChannelTable<Session>()
   readonly #orphans = new OrphanedBranches()
-  readonly #formerIds: FormerIds
+  readonly #relatedIds: RelatedIds
   readonly #operatorLog: OperatorLog
   readonly #onBadPeer: (error: SetteeError) => void
   readonly #options: TxServerOptions
@@ -275,6 +278,7 @@ class SeataTxServer implements TxServer {
       address: () => advertisedAddress ?? this.#listener.address,
       callBranch: (call, done) => this.#callBranch(call, done),
       onFailed: options.onFailed,
+      canCommitJointly: options.canCommitJointly,
       meter: options.meter,
       archive: options.archive,
       onLead: () => this.#onLead(),
@@ -290,7 +294,7 @@ class SeataTxServer implements TxServer {
         snapshotEveryBytes: options.snapshotEveryBytes,
       }),
     })
-    this.#formerIds = new FormerIds(this.#shell)
+    this.#relatedIds = new RelatedIds(this.#shell)
   }
 
   get address(): string {
@@ -420,7 +424,7 @@ class SeataTxServer implements TxServer {
   }
 
   #onLead(): void {
-    this.#formerIds.recover()
+    this.#relatedIds.recover()
     this.#Forwarder = undefined
     for (const forwarder of this.#forwarders.values()) forwarder.handOver()
     this.#forwarders.clear()
@@ -443,7 +447,7 @@ class SeataTxServer implements TxServer {
     )
     session.access = this.#options.access?.() ?? session.access
     session.carryPolicy = this.#options.carryPolicy
-    session.formerIds = this.#formerIds
+    session.relatedIds = this.#relatedIds
     session.entry = this.#findEntryAddress(connection)
     const client = new SeataPeer({
       connection,

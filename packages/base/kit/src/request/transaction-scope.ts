@@ -72,6 +72,10 @@ export class ScopePart {
     this.#parent = parent
   }
 
+  get writeCount(): number {
+    return this.#writeCount
+  }
+
   /** Whether it has left a branch, a message or a job in the transaction, or a call may have. */
   get hasWritten(): boolean {
     return this.#writeCount > 0

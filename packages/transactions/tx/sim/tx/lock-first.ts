@@ -38,6 +38,7 @@ export async function postLockFirst(
       plan: {},
       lockKeys: `account:${posting.account}`,
       statement: 'UPDATE account',
+      changes: {},
       run: ({ branchId }) => send(place, markerOf(branchId), posting),
       isDefiniteFailure: (error) => error instanceof DatabaseError && error.isCertain,
       fence: ({ branchId }) => writeMarker(place, markerOf(branchId)),

@@ -16,6 +16,7 @@ export function encodeApplicationData(
     skipCheckLock: false,
     lockWaitMs,
     statement: registration.statement,
+    changes: registration.changes,
     actionContext: registration.actionContext,
     trace: traceForPhaseTwo(),
     reportsPhaseOne: registration.reportsPhaseOne,

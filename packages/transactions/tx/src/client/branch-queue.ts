@@ -37,6 +37,7 @@ import {
   type BranchRollbackResponse,
 } from '../protocol/index.ts'
 import { decodeRepair } from '../protocol/repair.ts'
+import { noteUndone } from './read-set.ts'
 import type { Resource } from './resource.ts'
 import { maxReasonLength } from './rollback-reason.ts'
 
@@ -239,6 +240,7 @@ export class BranchQueue {
     const hasEnded =
       branchStatus === BranchStatus.PhaseTwo_Committed ||
       branchStatus === BranchStatus.PhaseTwo_Rollbacked
+    if (branchStatus === BranchStatus.PhaseTwo_Rollbacked) noteUndone(request.branchId, this.#clock)
     if (!hasEnded) this.#rememberFailure(request.branchId)
     else if (this.#failedBranchIds.size > 0) this.#failedBranchIds.delete(request.branchId)
     peer.answer(requestId, response)

@@ -11,7 +11,7 @@ import {
   type Logger,
   type ScopeCoordinator,
 } from '@settee/kit/internal'
-import { readsFormerIds } from '../protocol/branch-location.ts'
+import { isSetteeCoordinator } from '../protocol/branch-location.ts'
 import { BranchStatus, BranchType } from '../protocol/index.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
 import type { InternalRegistration } from './resource.ts'
@@ -55,7 +55,7 @@ export class CommitVeto implements ScopeCoordinator {
   /** The position that a further branch would get is that number; see held-branches.ts. */
   async countRegistrations(xid: string): Promise<number | undefined> {
     const { resources, link } = this.#ports
-    if (link.isReady && !readsFormerIds(link.serverVersion)) return undefined
+    if (link.isReady && !isSetteeCoordinator(link.serverVersion)) return undefined
     if (!link.isReady) link.register()
     return resources.findPosition({ ...emptyBranch, xid }, '{}').catch(() => undefined)
   }
@@ -63,7 +63,7 @@ export class CommitVeto implements ScopeCoordinator {
   async #send(xid: string, statement: string): Promise<unknown> {
     const { manager, resources, link } = this.#ports
     // Before the first connection, the kind of the coordinator is unknown.
-    if (!readsFormerIds(link.serverVersion)) return manager.rollback(xid, statement)
+    if (!isSetteeCoordinator(link.serverVersion)) return manager.rollback(xid, statement)
     if (!this.#hasResource) this.#addResource()
     const registration: InternalRegistration = {
       ...emptyBranch,

@@ -13,6 +13,7 @@
  *       TimeoutRollbackFailed
  *     Finished, Deleting                                OUTCOME_UNKNOWN       done
  *     result Failed with TimeoutRollbacking: a veto     ROLLED_BACK
+ *       with LockKeyConflict: its reads are undone      LOCK_CONFLICT
  *     CommitFailed with FailedToAddBranch               COMMIT_FAILED
  *     Begin with GlobalTransactionStatusInvalid         PROPAGATION
  *     UnKnown, Begin, or result Failed                  retry                 retry
@@ -23,6 +24,7 @@
  */
 import type { SetteeError } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
+import { txMessageCatalog } from '../message-catalog.ts'
 import {
   ExceptionCode,
   GlobalStatus,
@@ -30,6 +32,7 @@ import {
   ResultCode,
   type GlobalCommitResponse,
   type GlobalRollbackResponse,
+  type TransactionResult,
 } from '../protocol/index.ts'
 
 type Ending =
@@ -69,12 +72,17 @@ type EndResponse = GlobalCommitResponse | GlobalRollbackResponse
 
 /** Returns a retryable error if the response does not give the outcome. */
 export function findUndecidedError(response: EndResponse): SetteeError | undefined {
-  if (endingOf(response) !== 'undecided') return undefined
+  if (endingOf(response) !== 'undecided' || areReadsRefused(response)) return undefined
   const status = nameOf(GlobalStatus, response.globalStatus)
   return txError(
     'SETTEE_TX_STORE_FAILED',
     response.msg === '' ? `the coordinator answered with status ${status}` : response.msg,
   )
+}
+
+/** Whether the coordinator has refused a request because of the reads that it carries. */
+export function areReadsRefused({ exceptionCode }: TransactionResult): boolean {
+  return exceptionCode === ExceptionCode.LockableCheckFailed
 }
 
 /** Returns the error for a commit that did not succeed. The response must not be undecided. */
@@ -87,6 +95,11 @@ export function findCommitError(
   const details = { details: { xid, status } }
   switch (endingOf(response)) {
     case 'vetoed':
+      if (response.exceptionCode === ExceptionCode.LockKeyConflict) {
+        const error = txMessageCatalog.identify(response.msg)?.values['why'] ?? response.msg
+        const message = txMessageCatalog.format('tx.readConflict', { xid, error })
+        return txError('SETTEE_TX_LOCK_CONFLICT', message, { details: { xid } })
+      }
       return txError('SETTEE_TX_ROLLED_BACK', response.msg, { details: { xid } })
     case 'incomplete':
       return txError('SETTEE_TX_COMMIT_FAILED', response.msg, details)

@@ -28,7 +28,7 @@ export async function holdLocks(
   // If the commit request is lost, the transaction's timeout releases the locks.
   const release = (): void => track(manager.commit(xid).catch(() => {}))
   try {
-    await port.registerBranch({ ...request, xid, branchType: BranchType.AT, holdsRowLocks: false })
+    await port.registerBranch({ holdsRowLocks: false, ...request, xid, branchType: BranchType.AT })
   } catch (error) {
     release()
     throw error

@@ -23,10 +23,11 @@ import {
 } from '@settee/kit/internal'
 import type { Long } from '@settee/wire/internal'
 import { badOption, txError } from '../errors.ts'
-import { addLocation, readsFormerIds } from '../protocol/branch-location.ts'
+import { addLocation, isSetteeCoordinator } from '../protocol/branch-location.ts'
 import { markXid } from '../protocol/carried.ts'
 import { deniedCode } from '../protocol/denial.ts'
 import { leavingSoon } from '../protocol/global-end.ts'
+import { prependReads } from '../protocol/reads.ts'
 import { withdrawalData } from '../protocol/offers.ts'
 import type { SeataPeer } from '../protocol/peer.ts'
 import {
@@ -50,9 +51,11 @@ import { encodeApplicationData, traceForPhaseTwo } from './application-data.ts'
 import { callWithRetry } from './call-with-retry.ts'
 import { BranchQueue, buildRetryResponse } from './branch-queue.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
+import { areReadsRefused } from './global-outcome.ts'
+import { ReadChecks } from './read-checks.ts'
 import { ScopeWrites } from './scope-writes.ts'
 import { watchOrphans } from './orphan-watch.ts'
-import type { BranchPort, BranchRegistration, Resource } from './resource.ts'
+import type { BranchPort, BranchRegistration, InternalRegistration, Resource } from './resource.ts'
 import { isDatabaseResource, ResourceGroup, type DatabaseResource } from './resource-group.ts'
 import { lockConflictError } from './lock-conflict.ts'
 
@@ -85,6 +88,7 @@ const lockBackoff = { minMs: 10, maxMs: 200 }
 
 export class ResourceManager implements BranchPort {
   readonly writes: ScopeWrites
+  readonly reads: ReadChecks
   readonly #link: CoordinatorLink
   readonly #onWarning: ResourceManagerOptions['onWarning']
   readonly #limits: Readonly<Record<keyof typeof limitTable, number>>
@@ -100,6 +104,7 @@ export class ResourceManager implements BranchPort {
     this.writes = new ScopeWrites(options.onWarning)
     this.#onWarning = options.onWarning
     this.#limits = numberOptions('', options, limitTable, badOption)
+    this.reads = new ReadChecks(link, this.#limits.requestTimeoutMs)
   }
 
   /** The resource ids that this process registers with the coordinator, joined by commas. */
@@ -167,7 +172,7 @@ export class ResourceManager implements BranchPort {
     if (!('lockKey' in request) || request.branchType !== BranchType.AT) return request
     const group = this.#findGroup(request)
     if (group?.formerIds === undefined) return request
-    if (!readsFormerIds(this.#link.serverVersion))
+    if (!isSetteeCoordinator(this.#link.serverVersion))
       return { ...request, resourceId: group.sharedFormerId }
     const { formerIds } = group
     return { ...request, applicationData: addLocation(request.applicationData, { formerIds }) }
@@ -197,10 +202,18 @@ export class ResourceManager implements BranchPort {
   async #registerUntil(registration: BranchRegistration, deadlineMs: number): Promise<Long> {
     const { clock, random } = this.#link
     const leaderDeadlineMs = clock.monotonic() + this.#limits.requestTimeoutMs
+    let reads = registration.branchType === BranchType.AT ? this.reads.forBranch() : undefined
     for (let failures = 1; ; failures++) {
       const lockWaitMs = Math.max(Math.ceil(deadlineMs - clock.monotonic()), 0)
-      const response = await this.#register(registration, lockWaitMs)
-      if (response.resultCode === ResultCode.Success) return response.branchId
+      const response = await this.#register(registration, lockWaitMs, reads?.encode())
+      if (response.resultCode === ResultCode.Success) {
+        reads?.accept()
+        return response.branchId
+      }
+      // The branch does not depend on the reads. They are sent again when its function ends.
+      const hasSentReads = reads !== undefined
+      reads = undefined
+      if (hasSentReads && areReadsRefused(response)) continue
       const failure = this.#toError(response, registration)
       // Settee's coordinator has already waited for the lock. Seata's coordinator refuses
       // immediately, so the client polls.
@@ -273,7 +286,12 @@ export class ResourceManager implements BranchPort {
     return this.reportBranch(xid, { ...branch, ...failure, applicationData: withdrawalData })
   }
 
-  async isLockable(xid: string, resourceId: string, lockKeys: string): Promise<boolean> {
+  async isLockable(
+    xid: string,
+    resourceId: string,
+    lockKeys: string,
+    stamp?: string,
+  ): Promise<boolean> {
     const limitMs = limitResponseWait(this.#limits.requestTimeoutMs, this.#link.clock)
     const response = await callWithRetry<typeof MessageType.GlobalLockQuery>(
       this.#link,
@@ -283,7 +301,7 @@ export class ResourceManager implements BranchPort {
         branchType: BranchType.AT,
         resourceId,
         lockKey: lockKeys,
-        applicationData: '',
+        applicationData: stamp === undefined ? '' : addLocation('', { stamp }),
       },
       { limitMs, attemptMs: limitMs },
     )
@@ -300,11 +318,16 @@ export class ResourceManager implements BranchPort {
    *
    * @returns 0, because no branch is created.
    */
-  async #awaitLockable({ resourceId, lockKeys, lockWaitMs }: BranchRegistration): Promise<Long> {
+  async #awaitLockable({
+    resourceId,
+    lockKeys,
+    lockWaitMs,
+    stamp,
+  }: InternalRegistration): Promise<Long> {
     const { clock, random } = this.#link
     const deadlineMs = clock.monotonic() + Math.min(lockWaitMs, remainingMs(clock))
     for (let failures = 1; ; failures++) {
-      if (await this.isLockable(lockOnlyXid, resourceId, lockKeys)) return 0
+      if (await this.isLockable(lockOnlyXid, resourceId, lockKeys, stamp)) return 0
       const remainingWaitMs = deadlineMs - clock.monotonic()
       if (remainingWaitMs <= 0) {
         throw txError(
@@ -381,6 +404,7 @@ export class ResourceManager implements BranchPort {
   async #register(
     registration: BranchRegistration,
     lockWaitMs: number,
+    reads: string | undefined,
   ): Promise<BranchRegisterResponse> {
     const { xid, branchType, resourceId, lockKeys } = registration
     const applicationData = encodeApplicationData(registration, lockWaitMs)
@@ -390,7 +414,7 @@ export class ResourceManager implements BranchPort {
       branchType,
       resourceId,
       lockKey: lockKeys,
-      applicationData,
+      applicationData: reads === undefined ? applicationData : prependReads(reads, applicationData),
     }
     const link = this.#link
     const timeoutMs = limitResponseWait(this.#limits.requestTimeoutMs + lockWaitMs, link.clock)

@@ -9,7 +9,9 @@
 import type { Clock, Logger, Meter, Random, Tracer } from '@settee/kit/internal'
 import type { Long } from '@settee/wire/internal'
 import type { ChangedRows, RepairChoice } from '../api.ts'
+import type { ChangedColumns, ReadRows } from '../protocol/reads.ts'
 import type { BranchStatus, BranchType } from '../protocol/status.ts'
+import type { ReadSet } from './read-set.ts'
 
 export interface BranchRegistration {
   readonly xid: string
@@ -70,8 +72,11 @@ export interface BranchPort {
       readonly actionContext?: object
     },
   ): Promise<void>
-  /** Whether no global transaction other than `xid` holds one of `lockKeys`. */
-  isLockable(xid: string, resourceId: string, lockKeys: string): Promise<boolean>
+  /**
+   * Whether no global transaction other than `xid` holds one of `lockKeys`.
+   * @param stamp identifies the database, so that its locks count under any resource id.
+   */
+  isLockable(xid: string, resourceId: string, lockKeys: string, stamp?: string): Promise<boolean>
 }
 
 /** Identifies the branch of an undo log. */
@@ -119,7 +124,8 @@ export interface Resource {
   close(): Promise<void>
 }
 
-export type LockRequest = Pick<BranchRegistration, 'resourceId' | 'lockKeys' | 'lockWaitMs'>
+export type LockRequest = Pick<BranchRegistration, 'resourceId' | 'lockKeys' | 'lockWaitMs'> &
+  Partial<Pick<BranchRegistration, 'holdsRowLocks'>>
 
 export interface HeldLocks {
   /** The transaction that holds the locks, for {@link BranchPort.isLockable}. */
@@ -170,6 +176,8 @@ export interface ResourceHost {
 export interface InternalRegistration extends BranchRegistration {
   /** See `BranchLocation`. Default none. */
   readonly stamp?: string | undefined
+  /** Default: any row of the locked tables may have been deleted. */
+  readonly changes?: ChangedColumns | undefined
   /** See `BranchLocation`. Default false. */
   readonly isExtended?: true | undefined
   /**
@@ -187,6 +195,13 @@ export interface InternalResourceHost extends ResourceHost {
    * @returns false or undefined if the caller must register the branch.
    */
   holdBranch?(registration: BranchRegistration): Promise<boolean> | undefined
+  /** Collects the caller's plain reads in the transaction `xid`; undefined if they are not checked. */
+  readonly readSetOf?: (xid: string | undefined) => ReadSet | undefined
+  /**
+   * Tells the coordinator that a statement of `xid` seems to wait for the database's locks on `rows`,
+   * so that a local transaction that has them, and waits for `xid`, gives way. Never rejects.
+   */
+  readonly reportBlocked?: (xid: string, rows: readonly ReadRows[]) => Promise<void>
   /** Whether `tx.run` runs `xid` in this process, and its coordinator has offered withdrawal. */
   canWithdraw?(xid: string): boolean
   /**

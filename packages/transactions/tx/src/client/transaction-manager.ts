@@ -18,16 +18,27 @@ import {
 import { badOption, txError } from '../errors.ts'
 import { encodeCarried, markXid, type CarriedBranch } from '../protocol/carried.ts'
 import { deniedCode } from '../protocol/denial.ts'
+import { maxText16Bytes } from '../protocol/fields.ts'
 import { ownerOnly, type GlobalCommitRequest } from '../protocol/global-end.ts'
 import {
   GlobalStatus,
   MessageType,
+  nameOf,
   ResultCode,
   type GlobalBeginResponse,
+  type GlobalCommitResponse,
 } from '../protocol/index.ts'
 import { callWithRetry } from './call-with-retry.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
-import { findCommitError, findRollbackError, findUndecidedError } from './global-outcome.ts'
+import {
+  areReadsRefused,
+  endingOfStatus,
+  findCommitError,
+  findRollbackError,
+  findUndecidedError,
+} from './global-outcome.ts'
+import type { ReadChecks } from './read-checks.ts'
+import { noteUndone, type ReadBatch } from './read-set.ts'
 import { maxReasonLength } from './rollback-reason.ts'
 
 export interface TransactionManagerOptions {
@@ -52,6 +63,8 @@ const limitTable: NumberOptionTable<keyof TransactionManagerOptions> = {
 }
 
 export class TransactionManager {
+  /** Supplies the reads that a commit carries. Default: none. */
+  reads: ReadChecks | undefined
   readonly #link: CoordinatorLink
   readonly #requestTimeoutMs: number
   readonly #beginTimeoutMs: number
@@ -124,24 +137,68 @@ export class TransactionManager {
   }
 
   async #commit(xid: string, request: GlobalCommitRequest, link: CoordinatorLink): Promise<void> {
+    const reads = this.reads?.forCommit(xid)
     let failure: SetteeError | undefined
+    do {
+      const withReads = reads && (await this.#addReads(xid, request, reads))
+      const response = await this.#requestCommit(xid, withReads ?? request, link)
+      if (reads === undefined || !areReadsRefused(response)) {
+        failure = findCommitError(xid, response)
+        break
+      }
+      failure = reads.judge(response.msg)
+    } while (failure === undefined)
+    if (failure === undefined) return
+    if (failure.code === 'SETTEE_TX_LOCK_CONFLICT') return this.#rollBackForReads(xid, failure)
+    throw failure
+  }
+
+  /** Returns undefined if the reads do not fit into the request, and were checked by themselves. */
+  async #addReads(
+    xid: string,
+    request: GlobalCommitRequest,
+    reads: ReadBatch,
+  ): Promise<GlobalCommitRequest | undefined> {
+    const extraData = `${reads.encode()}\n${request.extraData}`
+    if (Buffer.byteLength(extraData) <= maxText16Bytes) return { ...request, extraData }
+    await this.reads!.check(xid, reads).catch((error: SetteeError) =>
+      this.#rollBackForReads(xid, error),
+    )
+    return undefined
+  }
+
+  /** Throws `cause` with the status of the rollback, unless an earlier request has committed. */
+  async #rollBackForReads(xid: string, cause: SetteeError): Promise<void> {
+    const status = await this.rollback(xid, cause.message).then(
+      (one) => nameOf(GlobalStatus, one),
+      (error: SetteeError) => error.details['status'] as string | undefined,
+    )
+    if (status && endingOfStatus(GlobalStatus[status as keyof typeof GlobalStatus]) === 'committed')
+      return
+    const code = cause.code === 'SETTEE_TX_LOCK_CONFLICT' ? cause.code : 'SETTEE_TX_ROLLED_BACK'
+    throw txError(code, cause.message, { details: { ...cause.details, xid, status } })
+  }
+
+  async #requestCommit(
+    xid: string,
+    request: GlobalCommitRequest,
+    link: CoordinatorLink,
+  ): Promise<GlobalCommitResponse> {
     try {
-      const response = await callWithRetry<typeof MessageType.GlobalCommit>(
+      return await callWithRetry<typeof MessageType.GlobalCommit>(
         link,
         request,
         this.#endRetryOptions,
       )
-      failure = findCommitError(xid, response)
     } catch (error) {
       if (isSetteeError(error, deniedCode)) throw error
-      failure = txError(
+      throw txError(
         'SETTEE_TX_OUTCOME_UNKNOWN',
         `Global transaction[${xid}] was asked to commit, but the coordinator did not report the ` +
           `outcome: ${messageOf(error)}; check its status before you repeat the work`,
         { cause: error, details: { xid } },
       )
     }
-    if (failure !== undefined) throw failure
   }
 
   /**
@@ -161,6 +218,7 @@ export class TransactionManager {
         this.#endRetryOptions,
       )
       failure = findRollbackError(xid, response)
+      if (response.globalStatus === GlobalStatus.Rollbacked) noteUndone(xid, this.#link.clock)
       if (failure === undefined) {
         return response.resultCode === ResultCode.Success
           ? response.globalStatus

@@ -101,7 +101,7 @@ export class TransactionRunner {
       this.#ports.afterCommit.settle(scope, 'rolledBack')
       const rollback = transaction.earlyRollback ?? this.#rollBack(xid, error, span)
       this.#reportRollback(error, await rollback, onRollback)
-      this.#ports.xids.forget(xid)
+      this.#forget(xid)
       throw error
     } finally {
       this.running.delete(xid)
@@ -115,7 +115,7 @@ export class TransactionRunner {
         this.#reportRollback(error, rollbackOutcomeFromError(xid, error), onRollback)
       throw error
     } finally {
-      this.#ports.xids.forget(xid)
+      this.#forget(xid)
     }
     span?.set('tx.outcome', 'committed')
     this.#ports.afterCommit.settle(scope, 'committed')
@@ -145,7 +145,13 @@ export class TransactionRunner {
     const held = HeldBranches.ifOffered(this.#ports, begun)
     const transaction = { xid, offers, holds, held, earlyRollback: undefined }
     this.running.set(xid, transaction)
+    this.#ports.manager.reads?.own(xid)
     return transaction
+  }
+
+  #forget(xid: string): void {
+    this.#ports.xids.forget(xid)
+    this.#ports.manager.reads?.disown(xid)
   }
 
   #commit(

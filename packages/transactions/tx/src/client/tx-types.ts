@@ -30,6 +30,11 @@ export interface TxRunOptions {
    * A `run` that joins a transaction leaves this to the one that began it. Default false.
    */
   readonly retryOnConflict?: boolean | undefined
+  /**
+   * With the default, `READ_COMMITTED`, the transaction does not commit if a change that it has read
+   * is rolled back. `READ_UNCOMMITTED` turns that check off for the reads of `work` in this process.
+   */
+  readonly isolation?: 'READ_COMMITTED' | 'READ_UNCOMMITTED' | undefined
   /** Called before `run` throws, if the transaction that it began was rolled back. */
   readonly onRollback?: ((outcome: RollbackOutcome) => void) | undefined
 }

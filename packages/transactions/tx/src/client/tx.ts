@@ -44,6 +44,7 @@ import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
 import { currentTurn } from './held-branches.ts'
 import { holdLocks } from './hold-locks.ts'
 import { runJoined, stepPropagation } from './propagation.ts'
+import { withIsolation } from './read-checks.ts'
 import { ReservedXids } from './reserved-xids.ts'
 import type { InternalResourceHost } from './resource.ts'
 import { ResourceManager, type ResourceManagerOptions } from './resource-manager.ts'
@@ -113,6 +114,7 @@ const runOptionNames = {
   propagation: true,
   onRollback: true,
   retryOnConflict: true,
+  isolation: true,
 }
 
 const defaultTimeoutMs = 60_000
@@ -219,6 +221,7 @@ export class SeataTx implements Tx {
     this.#manager = new TransactionManager(this.#managerLink, options)
     this.#xids = new ReservedXids(this.#manager, this.#managerLink)
     this.#resources = new ResourceManager(this.#resourceLink, { ...options, onWarning })
+    this.#manager.reads = this.#resources.reads
     const [manager, resources, link] = [this.#manager, this.#resources, this.#resourceLink]
     const afterCommit = (this.#afterCommit = new AfterCommit({ manager, link, log }))
     this.#veto = resources.writes.coordinator = new CommitVeto({ manager, resources, link, log })
@@ -249,6 +252,8 @@ export class SeataTx implements Tx {
       holdLocks: (request) =>
         holdLocks(this.#manager, this.#resources, request, (commit) => void this.#track(commit)),
       connect: () => this.#resourceLink.register(),
+      readSetOf: this.#resources.reads.readSetOf,
+      reportBlocked: this.#resources.reads.reportBlocked,
       holdBranch: (branch) => running.get(branch.xid)?.held?.hold(branch),
       canWithdraw: (xid) => running.get(xid)?.holds.canWithdraw === true,
       withdrawBranch: (xid, branch) => this.#resources.withdrawBranch(xid, branch),
@@ -258,9 +263,10 @@ export class SeataTx implements Tx {
 
   async run<Result>(
     options: TxRunOptions,
-    work: () => Result | PromiseLike<Result>,
+    givenWork: () => Result | PromiseLike<Result>,
   ): Promise<Result> {
     checkOptionNames('tx.run()', options, runOptionNames, badOption)
+    const work = withIsolation(options.isolation, givenWork)
     const { name, onRollback, propagation = 'REQUIRED' } = options
     const timeoutMs = checkNameAndTimeout(options)
     const context = currentContext()

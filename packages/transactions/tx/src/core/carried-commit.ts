@@ -55,7 +55,8 @@ export function declined(refusal: Refusal): CommandResult {
   return { ...refused({ ...refusal, code }), status: GlobalStatus.Finished }
 }
 
-function canCommit(transaction: Transaction, now: number): boolean {
+/** Whether a commit at this time would succeed. */
+export function canCommit(transaction: Transaction, now: number): boolean {
   return (
     transaction.status === GlobalStatus.Begin &&
     !isTimedOut(transaction, now) &&

@@ -24,6 +24,7 @@
  *                       callerHash returnedId(8)
  *     17 beginReserved  xid name
  *     18 dropReservations
+ *     19 jointCommit    count(4), then each: xid
  *
  * A text is length(4) and UTF-8. Never reuse a code: later releases read these records.
  */
@@ -53,6 +54,7 @@ const Code = {
   reserve: 16,
   beginReserved: 17,
   dropReservations: 18,
+  jointCommit: 19,
 } as const
 
 const lastBranchType = 4
@@ -68,6 +70,11 @@ export function encodeCommand(command: Command, writer: ByteWriter): void {
   }
   if (command.kind === 'skipTime') return writer.i64(command.skippedMs)
   if (command.kind === 'reserve') return encodeReserve(command, writer)
+  if (command.kind === 'jointCommit') {
+    writer.u32(command.xids.length)
+    for (const xid of command.xids) writeText(writer, xid)
+    return
+  }
   if (command.kind !== 'dropReservations') encodeOnTransaction(command, writer)
 }
 
@@ -155,6 +162,11 @@ function decodeFields(reader: ByteReader): Command {
   if (code === Code.skipTime) return { kind: 'skipTime', skippedMs: readSafeInteger(reader), now }
   if (code === Code.reserve) return decodeReserve(reader, now)
   if (code === Code.dropReservations) return { kind: 'dropReservations', now }
+  if (code === Code.jointCommit) {
+    const xids: string[] = []
+    for (let count = reader.u32(); count > 0; count--) xids.push(readText(reader))
+    return { kind: 'jointCommit', xids, now }
+  }
   return decodeOnTransaction(reader, code, now)
 }
 

@@ -89,6 +89,13 @@ export interface CarriedCommitCommand extends OnTransaction {
   readonly branches: readonly (CarriedBranch & { readonly branchId: number })[]
 }
 
+/** Commits several transactions, or none; see joint-commit.ts. It needs format version 6. */
+export interface JointCommitCommand {
+  readonly kind: 'jointCommit'
+  readonly xids: readonly string[]
+  readonly now: number
+}
+
 export interface RollbackCommand extends OnTransaction {
   readonly kind: 'rollback'
   /** The caller's reason; may be empty. */
@@ -182,6 +189,7 @@ export type Command =
   | WithdrawBranchCommand
   | CommitCommand
   | CarriedCommitCommand
+  | JointCommitCommand
   | RollbackCommand
   | TimeOutCommand
   | GlobalReportCommand

@@ -14,6 +14,7 @@ import { carriedCommit } from './carried-commit.ts'
 import type { Command } from './commands.ts'
 import { commit, forget, findOperatorRefusal, resume, rollback, timeOut } from './ending.ts'
 import { erase } from './erase.ts'
+import { jointCommit } from './joint-commit.ts'
 import { parseLockRequest } from './lock-request.ts'
 import { branchesEnded } from './outcomes.ts'
 import type { LockConflict, Refusal } from './refusal.ts'
@@ -48,6 +49,8 @@ export function applyCommand(state: CoordinatorState, command: Command): Command
       return beginAndCommit(state, command, commit)
     case 'carriedCommit':
       return beginAndCommit(state, command, carriedCommit)
+    case 'jointCommit':
+      return jointCommit(state, command)
     case 'rollback':
       return rollback(state, command)
     case 'timeOut':

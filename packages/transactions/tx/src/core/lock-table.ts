@@ -29,6 +29,11 @@ export class LockTable {
     return this.#resources.get(resourceId)?.get(table)?.get(key)
   }
 
+  /** The locks of a resource, by table and key. */
+  tablesOf(resourceId: string): Iterable<readonly [string, ReadonlyMap<string, RowLock>]> {
+    return this.#resources.get(resourceId) ?? []
+  }
+
   /** Returns the first lock on `rows` that another transaction holds and that `matches` accepts. */
   findHeld(
     xid: string,

@@ -132,6 +132,13 @@ export function lockConflict(
   )
 }
 
+/** Turns a lock conflict into the refusal of a waiter whose database locks the holder waits for. */
+export function asGivingWay(refusal: Refusal): Refusal {
+  if (refusal.code !== ExceptionCode.LockKeyConflict) return refusal
+  const explanation = txMessageCatalog.format('tx.gaveWay', { error: refusal.explanation })
+  return { ...refusal, code: ExceptionCode.LockKeyConflictFailFast, explanation }
+}
+
 function describeRow({ table, key }: LockRow): string {
   return `${describeLockTable(table)}:${key}`
 }

@@ -7,12 +7,15 @@
  *                       └► locksReleased, or a waiter leaves ─► propose ─► reply, or keep waiting
  *                       └► deadline ─► refused, naming the holder
  *                       └► holderRollsBack ─► refused, if it holds row locks of its database
+ *                       └► giveWay ─► refused, if the holder waits for those row locks
  *                       └► its own transaction ends ─► refused as late
  *
  * A request that does not wait is not queued. It is refused while a waiter is ahead of it.
  */
 import { Queue, type SetteeError } from '@settee/kit/internal'
 import { mayHaveConstraintLocks, removeConstraintLocks } from '../protocol/constraint-lock.ts'
+import { anyName, type ReadRows } from '../protocol/reads.ts'
+import { isReadTable } from './changed-tables.ts'
 import type { RegisterBranchCommand } from './commands.ts'
 import { findWaitCycle, findYoungestEdge, type WaitCycle, type WaitEdge } from './deadlock.ts'
 import { readLockOptions, type LockOptions } from './application-data.ts'
@@ -25,6 +28,7 @@ import {
 } from './lock-queue.ts'
 import { parseLockRequest, type LockRequest } from './lock-request.ts'
 import {
+  asGivingWay,
   deadlockRefusal,
   queuedRowRefusal,
   takesLocks,
@@ -135,6 +139,26 @@ export class Registrar {
       const wait = { ...attempt.wait, lockWaitMs: 0 }
       if (attempt.isCallerOpen()) this.#start({ ...attempt, wait })
     }
+  }
+
+  /**
+   * Refuses the waiters for the locks of `holderXid` that hold database locks on `rows`, because a
+   * statement of that holder waits for those rows. Neither the database nor the queue sees this cycle.
+   */
+  giveWay(holderXid: string, resourceIds: readonly string[], rows: ReadRows): void {
+    const { locks } = this.#state
+    const isInTheWay = (waiter: LockWaiter<Attempt>): boolean =>
+      resourceIds.includes(waiter.resourceId) &&
+      locks.findBlocking(waiter, ({ xid }) => xid === holderXid) !== undefined &&
+      (rows.table === anyName ||
+        waiter.rows.some(
+          ({ table, keys }) =>
+            isReadTable(rows, table) && (rows.keys?.some((key) => keys.includes(key)) ?? true),
+        ))
+    this.#refuseRowLockers(
+      [...this.#queue].filter((one) => one.holdsRowLocks && isInTheWay(one)),
+      true,
+    )
   }
 
   /** Fails all waiting requests, when the coordinator stops or its journal fails. */
@@ -273,11 +297,18 @@ export class Registrar {
    * refused.
    */
   #refuseRollbackBlockers(locks: readonly RowLock[]): void {
-    for (const waiter of this.#queue.waitersFor(locks)) {
+    this.#refuseRowLockers(this.#queue.waitersFor(locks))
+  }
+
+  /** @param isFinal whether to tell the clients that they must not ask again. */
+  #refuseRowLockers(waiters: readonly LockWaiter<Attempt>[], isFinal = false): void {
+    for (const waiter of waiters) {
       if (!waiter.holdsRowLocks || waiter.isTrying) continue
       const { request: attempt } = waiter
+      const reply: Registration['reply'] = (refusal, error, branchId) =>
+        attempt.reply(isFinal && refusal ? asGivingWay(refusal) : refusal, error, branchId)
       this.#tryAll(this.#queue.leave(waiter))
-      this.#start({ ...attempt, wait: { ...attempt.wait, lockWaitMs: 0 } })
+      this.#start({ ...attempt, reply, wait: { ...attempt.wait, lockWaitMs: 0 } })
     }
   }
 

@@ -79,7 +79,7 @@ export function setDirection(
   status: GlobalStatus,
 ): void {
   state.setStatus(transaction, status)
-  if (isCommitting(status)) releaseLocks(state, transaction.branches, step)
+  if (isCommitting(status)) releaseLocks(state, transaction, transaction.branches, step)
 }
 
 /** AT branches have committed in phase one; only their undo logs are left to be deleted. */
@@ -135,12 +135,21 @@ export function endBranch(
 ): void {
   branch.isEnded = true
   transaction.openCount--
-  releaseLocks(state, [branch], step)
+  releaseLocks(state, transaction, [branch], step)
 }
 
 /** Releases the locks of `branches`, with one effect for all of them. */
-function releaseLocks(state: CoordinatorState, branches: readonly Branch[], step: Step): void {
+function releaseLocks(
+  state: CoordinatorState,
+  transaction: Transaction,
+  branches: readonly Branch[],
+  step: Step,
+): void {
   if (branches.every(({ locks }) => locks.length === 0)) return
+  if (!isCommitting(transaction.status) && transaction.status !== GlobalStatus.Committed) {
+    const end = { endedAt: step.now, lastId: state.lastId }
+    for (const { locks } of branches) state.undoneChanges.add(transaction, locks, end)
+  }
   const releasedLocks = branches.flatMap(({ locks }) => locks)
   state.locks.release(releasedLocks)
   for (const branch of branches) branch.locks = noLocks
@@ -156,7 +165,7 @@ export function finish(
 ): void {
   const { status, reason = '' } = end
   state.setStatus(transaction, status)
-  releaseLocks(state, transaction.branches, step)
+  releaseLocks(state, transaction, transaction.branches, step)
   for (const branch of transaction.branches) {
     branch.isEnded = true
     branch.applicationData = ''

@@ -20,7 +20,9 @@ import { txError } from '../errors.ts'
 import { BranchType } from '../protocol/status.ts'
 import { noBranchOptions, readBranch, type BranchOptions } from './application-data.ts'
 import type { Reservation } from './reservations.ts'
+import { firstIdAt, instantOf } from './id-sequence.ts'
 import type { CoordinatorState } from './state.ts'
+import type { UndoEnd } from './undone-changes.ts'
 import type { Branch, EndRecord, Transaction } from './transaction.ts'
 
 const version = 5
@@ -118,6 +120,20 @@ export function restoreSnapshot(state: CoordinatorState, bytes: Uint8Array): voi
       for (const lock of branch.locks) state.locks.insert(lock)
     }
   }
+  state.undoneChanges.reset(findLastUndo(state))
+}
+
+/** Returns an upper bound for the end of the last rollback that a restored state has seen. */
+function findLastUndo(state: CoordinatorState): UndoEnd {
+  const history = [...state.history()]
+  const isUndone = ({ ending, branches }: Transaction): boolean =>
+    ending !== null && ending.by !== 'commit' && branches.some(({ isEnded }) => isEnded)
+  const isHistoryComplete = history.length >= state.committedTotal + state.rolledBackTotal
+  const last = history.findLast(isUndone) ?? (isHistoryComplete ? undefined : history[0])
+  const isOpenEnded = state.transactions.values().some(isUndone) || !(isHistoryComplete || last)
+  const endedAt = isOpenEnded ? instantOf(state.lastId) : (last?.endedAt ?? 0)
+  // Ids can be slightly ahead of the clock.
+  return { endedAt, lastId: Math.max(Math.min(firstIdAt(endedAt + 1000), state.lastId), 0) }
 }
 
 /** Reads only the first line. */

@@ -11,6 +11,7 @@ import { LockTable } from './lock-table.ts'
 import { Reservations } from './reservations.ts'
 import { appendEntry } from './timeline.ts'
 import type { EndRecord, Transaction } from './transaction.ts'
+import { UndoneChanges } from './undone-changes.ts'
 
 const vetoFlag = 256
 
@@ -19,6 +20,7 @@ export class CoordinatorState {
   /** Unfinished transactions by xid: begun, in phase two, or failed and waiting for an operator. */
   readonly transactions: Map<string, Transaction> = new Map()
   readonly locks: LockTable = new LockTable()
+  readonly undoneChanges: UndoneChanges = new UndoneChanges()
   readonly reservations: Reservations = new Reservations()
   /** The highest transaction or branch id issued so far, including those of refused requests. */
   lastId = 0
@@ -174,6 +176,7 @@ export class CoordinatorState {
   clear(): void {
     this.transactions.clear()
     this.locks.clear()
+    this.undoneChanges.reset({ endedAt: 0, lastId: 0 })
     this.reservations.blocks = []
     this.lastId = 0
     this.committedTotal = 0

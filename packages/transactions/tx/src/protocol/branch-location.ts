@@ -6,7 +6,7 @@ import { constraintLockOffer } from './constraint-lock.ts'
 import { parseFields } from './json-fields.ts'
 
 export interface BranchLocation {
-  /** Identifies the database. Only the resource interprets it. */
+  /** Identifies the database. The coordinator reads only the part that {@link databaseOf} returns. */
   readonly stamp?: string
   /** Only Settee's clients can apply the undo log. */
   readonly isExtended?: true
@@ -31,6 +31,11 @@ export function readLocation(applicationData: string): BranchLocation {
   }
 }
 
+/** The part of a stamp that is the same for all pools, logins and addresses of a running database. */
+export function databaseOf(stamp: string): string {
+  return /^1\.[^.]*\.[^.]*\.([^.]*)/.exec(stamp)?.[1] ?? ''
+}
+
 export function addLocation(applicationData: string, location: BranchLocation): string {
   return JSON.stringify({ ...parseObject(applicationData), ...location })
 }
@@ -42,8 +47,8 @@ export function isPlaceholder(applicationData: string): boolean {
   return autoCommit === true && lockWaitMs !== undefined && statement === undefined
 }
 
-/** Coordinators that offer constraint locks also share locks between an id and its former ids. */
-export function readsFormerIds(serverVersion: string): boolean {
+/** Unlike Seata's coordinator, it shares locks between related resource ids, and checks reads. */
+export function isSetteeCoordinator(serverVersion: string): boolean {
   return serverVersion.includes(constraintLockOffer)
 }
 

@@ -59,6 +59,7 @@ import type { CarriedBranch } from '../protocol/carried.ts'
 import { GlobalStatus } from '../protocol/status.ts'
 import { Begins, type BeginReply, type BeginRequest } from './begins.ts'
 import { createCoordinatorTime, LeaderTimeEstimate } from './coordinator-time.ts'
+import { DependentCommits } from './dependent-commits.ts'
 import { chooseEndOptions } from './early-ends.ts'
 import { notExecuted } from './failures.ts'
 import { OperatorActions } from './operator-actions.ts'
@@ -81,6 +82,8 @@ export interface CoordinatorShellOptions {
   readonly onFailed: (error: SetteeError) => void
   /** Called when this process becomes the leader. */
   readonly onLead?: () => void
+  /** See `DependentCommitsPorts`. Default: always. */
+  readonly canCommitJointly?: (() => boolean) | undefined
   readonly meter?: Meter | undefined
   readonly archive?: TransactionArchive | undefined
   readonly core?: CoordinatorOptions
@@ -117,6 +120,7 @@ export class CoordinatorShell implements Service {
   readonly name = 'tx'
   readonly operatorActions: OperatorActions
   readonly begins: Begins
+  readonly dependentCommits: DependentCommits
   readonly #options: CoordinatorShellOptions
   readonly #clock: Clock
   /** Returns the coordinator's time. It is replaced when this process becomes the leader. */
@@ -194,6 +198,15 @@ export class CoordinatorShell implements Service {
       whenDurable: (done) => this.#replica.whenDurable!(done, { linger: true }),
       address: options.address,
       metrics: this.#metrics,
+    })
+    this.dependentCommits = new DependentCommits({
+      state: this.state,
+      lockQueue: this.#registrar.queue,
+      clock: options.clock,
+      now: ports.now,
+      propose: (command, done) => this.#propose(command, done),
+      rollback: (xid, reason, done) => this.rollback(xid, reason, done),
+      canCommitJointly: options.canCommitJointly ?? (() => true),
     })
     this.#settleWaiters = new SettleWaiters({
       clock: options.clock,
@@ -295,6 +308,11 @@ export class CoordinatorShell implements Service {
    */
   findLockConflict(xid: string, resourceId: string, lockKeys: string): LockConflict | null {
     return findLockConflict(this.state, { xid, resourceId, lockKeys })
+  }
+
+  /** See {@link Registrar.giveWay}. */
+  giveWay(...notice: Parameters<Registrar['giveWay']>): void {
+    this.#registrar.giveWay(...notice)
   }
 
   statusOf(xid: string): GlobalStatus {
@@ -421,6 +439,7 @@ export class CoordinatorShell implements Service {
     this.#isRunning = false
     this.#isLeading = false
     this.#timer?.cancel()
+    this.dependentCommits.refuseAll(notLeading())
   }
 
   /** The journal has failed: fails all waiting requests. */
@@ -428,6 +447,7 @@ export class CoordinatorShell implements Service {
     this.#isRunning = false
     this.#timer?.cancel()
     this.#settleWaiters.refuseAll(error)
+    this.dependentCommits.refuseAll(error)
     this.#registrar.refuseAll(error)
     this.#options.onFailed(error)
   }
@@ -460,6 +480,7 @@ export class CoordinatorShell implements Service {
     const now = this.#now()
     this.#phaseTwo.handle(effects, now)
     this.#registrar.handle(effects)
+    this.dependentCommits.reconsider()
     for (const effect of effects) {
       if (effect.kind === 'settled') this.#settleWaiters.settle(effect.xid, effect.status)
       else if (effect.kind === 'drive' && this.#phaseTwo.isDelayedByOthers(effect.xid)) {

@@ -84,3 +84,20 @@ export function buildFailureResponse(
     lockable: false,
   } as ResponseMessage
 }
+
+/** The response to a request whose reads the coordinator has not accepted; see protocol/reads.ts. */
+export function buildReadRefusal(
+  type: RequestMessage['type'],
+  msg: string,
+  version: string,
+): ResponseMessage {
+  const exceptionCode = toWireOrdinal(ExceptionCode.LockableCheckFailed, version)
+  const fields = { globalStatus: GlobalStatus.Begin, branchId: 0, lockable: false }
+  return {
+    type: type + 1,
+    resultCode: ResultCode.Failed,
+    msg,
+    exceptionCode,
+    ...fields,
+  } as ResponseMessage
+}

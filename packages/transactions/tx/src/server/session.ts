@@ -15,7 +15,7 @@ import { callerOfSocket, closeWhenLatestRevoked, type Connection } from '@settee
 import { findArchivedStatus } from './archived-status.ts'
 import type { BranchOutcome } from '../core/commands.ts'
 import type { BranchCall } from '../core/phase-two.ts'
-import { refuse, refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
+import { refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
 import { answered, refused } from '../core/result.ts'
 import { findBranch } from '../core/transaction.ts'
 import type { OrphanedBranch } from '../api.ts'
@@ -42,13 +42,7 @@ import {
   type TransactionResult,
   type UnregisterRMRequest,
 } from '../protocol/index.ts'
-import {
-  leavingSoon,
-  ownerOnly,
-  searchArchive,
-  type GlobalCommitRequest,
-  type GlobalStatusRequest,
-} from '../protocol/global-end.ts'
+import { leavingSoon, searchArchive, type GlobalStatusRequest } from '../protocol/global-end.ts'
 import { unmarkXid } from '../protocol/carried.ts'
 import { asksForConstraintLocks, constraintLockOffer } from '../protocol/constraint-lock.ts'
 import {
@@ -64,17 +58,14 @@ import { beginNotice, decodeReservation } from '../protocol/reservation.ts'
 import type { BeginReply } from './begins.ts'
 import { BranchEndCall } from './branch-end-call.ts'
 import { findBranchOwner } from './branch-owner.ts'
-import {
-  commitCarrying,
-  findPosition,
-  offerCarrying,
-  type CarryPolicy,
-} from './carried-requests.ts'
+import { findPosition, offerCarrying, type CarryPolicy } from './carried-requests.ts'
 import type { Channel, ChannelTable } from './channel-table.ts'
 import { ClientRights, findDenial } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
-import { buildFailureResponse } from './failures.ts'
-import type { FormerIds } from './former-ids.ts'
+import { serveCommit } from './commit-requests.ts'
+import { buildFailureResponse, buildReadRefusal } from './failures.ts'
+import { carriesReads, serveReads } from './read-requests.ts'
+import type { RelatedIds } from './related-ids.ts'
 import { acceptNotice, beginBefore, findStatus, findXidToBegin } from './reserved-requests.ts'
 import type { Reply } from './settle-waiters.ts'
 
@@ -111,7 +102,7 @@ export class Session implements Channel {
   upstream: Upstream | undefined
   /** Default: commits carry no branches. */
   carryPolicy: CarryPolicy | undefined
-  formerIds: FormerIds | undefined
+  relatedIds: RelatedIds | undefined
   access: Access = openAccess
   rights: ClientRights = new ClientRights(openAccess, undefined)
   clientId: string
@@ -220,6 +211,19 @@ export class Session implements Channel {
         this.fail(message.type, denial, respond),
       )
     }
+    if (carriesReads(message)) {
+      const context = { shell: this.#shell, relatedIds: this.relatedIds, clientId: this.clientId }
+      return serveReads(context, message, {
+        proceed: (rest, dependsOn) => this.#dispatch(rest, respond, dependsOn),
+        refuse: (text) => respond(buildReadRefusal(message.type, text, this.#version)),
+        fail: (error) => this.fail(message.type, error, respond),
+      })
+    }
+    this.#dispatch(message, respond, [])
+  }
+
+  /** @param dependsOn the transactions for which a commit must wait. */
+  #dispatch(message: RequestMessage, respond: Respond, dependsOn: readonly string[]): void {
     switch (message.type) {
       case MessageType.GlobalBegin:
         return this.#begin(message, respond)
@@ -228,7 +232,12 @@ export class Session implements Channel {
       case MessageType.BranchReport:
         return this.#reportBranch(message, respond)
       case MessageType.GlobalCommit:
-        return this.#commit(message, this.#statusReply(message, respond))
+        return serveCommit(
+          this.#shell,
+          this,
+          { xid: message.xid, extraData: message.extraData, dependsOn },
+          this.#statusReply(message, respond),
+        )
       case MessageType.GlobalRollback:
         return this.#shell.rollback(
           message.xid,
@@ -314,21 +323,6 @@ export class Session implements Channel {
     return carryOffer + withdrawalOffer + reservationOffer
   }
 
-  #commit({ xid, extraData }: GlobalCommitRequest, reply: Reply): void {
-    const plainXid = unmarkXid(xid)
-    if (plainXid !== undefined)
-      return commitCarrying(this.#shell, this, { xid: plainXid, extraData }, reply)
-    const open = extraData === ownerOnly ? this.#shell.state.transactions.get(xid) : undefined
-    if (open?.status !== GlobalStatus.Begin || open.applicationId === this.applicationId)
-      return this.#shell.commit(xid, reply)
-    const refusal = refuse(
-      ExceptionCode.GlobalTransactionStatusInvalid,
-      `Global transaction[${xid}] was not committed`,
-      `"${open.applicationId}" began it, so "${this.applicationId}" may only roll it back`,
-    )
-    reply(undefined, { ...refused(refusal), status: GlobalStatus.Begin })
-  }
-
   #registerBranch(message: BranchRegisterRequest, respond: Respond): void {
     const { xid, branchType, resourceId, lockKey, applicationData } = message
     const type = MessageType.BranchRegisterResult
@@ -340,7 +334,7 @@ export class Session implements Channel {
         : !rights.checkResource(resourceId)
     const owner = findBranchOwner(this.#channels, this, message, mayServe)
     if (!('clientId' in owner)) return respond({ type, ...this.#buildResult(owner), branchId: 0 })
-    const conflict = this.formerIds?.findRefusal(message)
+    const conflict = this.relatedIds?.findRefusal(message)
     if (conflict) return respond({ type, ...this.#buildResult(conflict), branchId: 0 })
     this.#shell.registerBranch(
       { xid, branchType, resourceId, clientId: owner.clientId, lockKeys: lockKey, applicationData },
@@ -358,8 +352,7 @@ export class Session implements Channel {
   /** Responds for a stored branch, unless a related id has got one of its locks meanwhile. */
   #confirmBranch(message: BranchRegisterRequest, branchId: number, respond: Respond): void {
     const type = MessageType.BranchRegisterResult
-    this.formerIds?.noteBranch(message)
-    const conflict = this.formerIds?.findRefusal(message)
+    const conflict = this.relatedIds?.findRefusal(message)
     if (!conflict) return respond({ type, ...success, branchId })
     this.#shell.withdrawBranch(message.xid, branchId, () =>
       respond({ type, ...this.#buildResult(conflict), branchId: 0 }),
@@ -441,7 +434,7 @@ export class Session implements Channel {
       respond({
         type: MessageType.GlobalLockQueryResult,
         ...success,
-        lockable: conflict === null && !this.formerIds?.findConflict(message),
+        lockable: conflict === null && !this.relatedIds?.findConflict(message),
       })
     } catch (error) {
       respond({

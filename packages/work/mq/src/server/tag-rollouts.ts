@@ -233,7 +233,7 @@ export class TagRollouts {
     const initialFilter = this.#createFilter(subscription.policy, 0)
     for (const consumer of this.#runningOf(subscription)) initialFilter.consumers.add(consumer)
     initialFilter.isAssumed = initialFilter.consumers.size === 0
-    const rollout = {
+    const rollout: Rollout = {
       filters: [initialFilter],
       narrowAt: undefined,
       hasSql: subscription.policy.filters !== undefined,
