@@ -7,11 +7,14 @@ import type { EventEmitter } from 'node:events'
 import {
   coverResult,
   currentContext,
+  currentPart,
   callWithContext,
   noteSqlError,
   trackSql,
   type RequestContext,
 } from '@settee/kit/internal'
+import type { Outcome } from './lock-conflict.ts'
+import { enterQueue, type Bypass } from './pool-queues.ts'
 
 /** Whether the context is empty: the caller is not inside any request or transaction. */
 export function isOutside(context: RequestContext = currentContext()): boolean {
@@ -22,6 +25,22 @@ export function isOutside(context: RequestContext = currentContext()): boolean {
 /** Runs `work` with an empty context. For work that outlives transactions, such as connecting. */
 export function runOutside<Result>(work: () => Result): Result {
   return isOutside() ? work() : callWithContext({}, work)
+}
+
+/**
+ * Runs one attempt of a local transaction, so that the global transaction can tell its calls from
+ * those of concurrent work. After a conflict, its `tx.afterCommit` work is dropped.
+ */
+export async function runAsPart<Result>(
+  attempt: () => Promise<Outcome<Result>>,
+): Promise<Outcome<Result>> {
+  const { part, context = currentContext() } = currentPart()?.openPart(currentContext()) ?? {}
+  const outcome = await callWithContext(context, attempt)
+  if ('result' in outcome) return outcome
+  part?.fail('the function of a local transaction', outcome.conflict.error)
+  // A call may have an effect that no transaction undoes.
+  if (part?.hasEffects === true) throw outcome.conflict.error
+  return outcome
 }
 
 type Call = (this: unknown, ...args: never[]) => unknown
@@ -59,23 +78,30 @@ function nameStatement(text: unknown): string {
   return name.trim()
 }
 
-/** Calls a pool's method that lends a connection, and counts the wait as a statement. */
+/**
+ * Calls a pool's method that lends a connection, and counts the wait as a statement.
+ * @param findBypass called directly after that method; see pool-queues.ts.
+ */
 export function trackAcquisition(
   callback: unknown,
   acquire: (callback: unknown) => unknown,
+  findBypass?: () => Bypass,
 ): unknown {
   const [bound] = bindCallbacks([callback]) as [Call]
   if (currentContext().xid === undefined) return acquire(bound)
   if (typeof callback !== 'function') {
     const result = acquire(callback)
-    return result instanceof Promise ? trackStatement(undefined, result) : result
+    if (!(result instanceof Promise)) return result
+    const leaveQueue = enterQueue(findBypass?.())
+    result.then(leaveQueue, leaveQueue)
+    return trackStatement(undefined, result)
   }
   const acquired = Promise.withResolvers<void>()
   const result = acquire((...args: never[]) => {
     acquired.resolve()
     return bound(...args)
   })
-  void trackStatement(undefined, acquired.promise)
+  void trackStatement(undefined, acquired.promise.then(enterQueue(findBypass?.())))
   return result
 }
 

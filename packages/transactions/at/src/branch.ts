@@ -10,7 +10,7 @@
  * then checks whether the undo row exists.
  */
 import { refuse, type Conflict, type Outcome } from '@settee/drivers/internal'
-import { backoffMs, isSetteeError, sleep, type SetteeError } from '@settee/kit/internal'
+import { isSetteeError, type SetteeError } from '@settee/kit/internal'
 import {
   BranchType,
   lockOnlyXid,
@@ -19,16 +19,19 @@ import {
   type InternalRegistration,
 } from '@settee/tx/internal/resource'
 import type { Long } from '@settee/wire/internal'
-import { readBackoff, reportFailed, type LockEnvironment } from './global-lock.ts'
+import type { BlockedStatements } from './blocked-statements.ts'
+import { reportFailed, type LockEnvironment } from './global-lock.ts'
 import type { LockFirst } from './lock-first.ts'
 import { lockKeysOf, type LockableRecords } from './lock-keys.ts'
 import type { OutsideTables } from './outside-tables.ts'
 import type { OutsideWriteMonitor } from './outside-writes.ts'
 import { noteCommit } from './retry-on-lock-conflict.ts'
+import { changedColumnsOf } from './reads/changed-columns.ts'
+import { waitForHolder, waitWithRowLocks } from './row-lock-wait.ts'
 import { describeStatements } from './statement-text.ts'
 import { encodeUndoLog, type SeataNamespace } from './undo/jackson-codec.ts'
 import type { BranchKey, BranchUndoLog, StatementUndoLog } from './undo/undo-log.ts'
-import { watchLockWait, watchUndoLog } from './watch.ts'
+import { watchUndoLog } from './watch.ts'
 
 export interface AtLimits {
   /** Maximum wait for global locks while the statement holds no row locks, in ms. */
@@ -49,6 +52,7 @@ export interface BranchEnvironment extends LockEnvironment {
   readonly outsideWrites: OutsideWriteMonitor
   readonly outsideTables: OutsideTables
   readonly lockFirst?: LockFirst | undefined
+  readonly blockedStatements: BlockedStatements
   /** Identifies the database of one connection. Only that connection's environment has it. */
   readonly readStamp?: (() => string | Promise<string>) | undefined
 }
@@ -102,7 +106,8 @@ export async function commitBranch<Result>(
       lockWaitMs,
       holdsRowLocks: true,
       statement: describeStatements(statements),
-      ...(environment.readStamp && xid !== lockOnlyXid && { stamp: await environment.readStamp() }),
+      changes: changedColumnsOf(statements),
+      ...(environment.readStamp && { stamp: await environment.readStamp() }),
       ...(statements.some(({ extension }) => extension !== undefined) && { isExtended: true }),
     })
   } catch (error) {
@@ -128,19 +133,20 @@ export async function commitBranch<Result>(
 }
 
 /**
- * Registers a branch. The coordinator's response does not show whether the registration waited for
- * a lock, or for which holder. With tracing or metrics on, the first attempt therefore does not
- * wait, so that its refusal reveals the conflict. That costs an extra round trip only when the
- * branch has to wait anyway.
+ * Registers a branch. The first attempt does not wait, so that its refusal names the holder. That
+ * costs an extra round trip only when the branch has to wait anyway.
  */
-function register(environment: LockEnvironment, branch: InternalRegistration): Promise<Long> {
-  const { port, watch } = environment
-  if (watch === undefined || branch.lockWaitMs === 0) return port.registerBranch(branch)
-  return port.registerBranch({ ...branch, lockWaitMs: 0 }).catch((error: unknown) => {
+function register(environment: BranchEnvironment, branch: InternalRegistration): Promise<Long> {
+  const { port } = environment
+  if (branch.lockWaitMs === 0) return port.registerBranch(branch)
+  const attempt = { ...branch, lockWaitMs: 0 }
+  return port.registerBranch(attempt).catch(async (error: unknown) => {
     const isLockConflict = isSetteeError(error, 'SETTEE_TX_LOCK_CONFLICT')
     if (!isLockConflict || error.details['failFast'] === true) throw error
-    const conflict = { lockKeys: branch.lockKeys, error }
-    return watchLockWait(environment, conflict, () => port.registerBranch(branch))
+    if (branch.xid !== lockOnlyXid)
+      return waitForHolder(environment, { ...branch, error }, () => port.registerBranch(branch))
+    await waitWithRowLocks(environment, branch.xid, branch, branch.lockWaitMs)
+    return 0
   })
 }
 
@@ -193,34 +199,32 @@ function rolledBackEarlyError(xid: string, branchId: Long, cause: unknown): Sett
 
 /**
  * Checks whether another global transaction holds rows that SELECT … FOR UPDATE has locked, and
- * waits for those rows. During the wait the holder can commit, but it cannot roll back, because the
- * caller holds the row locks.
+ * waits for those rows.
  * @param waitMs maximum wait; 0 checks once.
  */
 export async function waitForGlobalLocks(
-  environment: LockEnvironment,
+  environment: BranchEnvironment,
   xid: string,
   lockedRows: readonly LockableRecords[],
   waitMs: number,
 ): Promise<Conflict | undefined> {
   if (lockedRows.length === 0) return undefined
-  const { clock, port, random, resourceId } = environment
+  const { port, resourceId } = environment
   const lockKeys = lockKeysOf(lockedRows)
-  const deadlineMs = clock.monotonic() + waitMs
-  if (await port.isLockable(xid, resourceId, lockKeys)) return undefined
-  const pollUntilUnlocked = async (): Promise<boolean> => {
-    for (let failures = 1; clock.monotonic() < deadlineMs; failures++) {
-      await sleep(backoffMs(failures, readBackoff, random))
-      if (await port.isLockable(xid, resourceId, lockKeys)) return true
-    }
-    return false
-  }
-  if (waitMs > 0 && (await watchLockWait(environment, { lockKeys }, pollUntilUnlocked)))
+  if (await port.isLockable(xid, resourceId, lockKeys, await environment.readStamp?.()))
     return undefined
-  const error = txError(
-    'SETTEE_TX_LOCK_CONFLICT',
-    `another global transaction holds rows that SELECT … FOR UPDATE returned: ` +
-      `${lockKeys.slice(0, 200)}; try again after that transaction has ended`,
-  )
-  return { error, lockKeys, isRead: true }
+  try {
+    if (waitMs === 0) {
+      throw txError(
+        'SETTEE_TX_LOCK_CONFLICT',
+        `another global transaction holds rows that SELECT … FOR UPDATE returned: ` +
+          `${lockKeys.slice(0, 200)}; try again after that transaction has ended`,
+      )
+    }
+    await waitWithRowLocks(environment, xid, { lockKeys }, waitMs)
+    return undefined
+  } catch (error) {
+    if (!isSetteeError(error, 'SETTEE_TX_LOCK_CONFLICT')) throw error
+    return { error, lockKeys, isRead: true }
+  }
 }

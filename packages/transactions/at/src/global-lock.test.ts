@@ -59,13 +59,13 @@ test('the wait ends at the deadline of the caller', async () => {
   assert.deepEqual(events, ['attempt'])
 })
 
-test('a locking read waits for the given time, and does not wait if it has no rows', async () => {
+test('a locking read that must not wait checks once, and not at all if it has no rows', async () => {
   const { environment, events } = createFixture(true)
   assert.equal(await waitForGlobalLocks(environment, 'x', [], 2000), undefined)
   const locked = [{ tableName: 't', rows: [{ fields: [], lockTexts: [['1']] }] }]
-  assert.partialDeepStrictEqual(await waitForGlobalLocks(environment, 'x', locked, 2000), {
+  assert.partialDeepStrictEqual(await waitForGlobalLocks(environment, 'x', locked, 0), {
     lockKeys: 't:1',
     isRead: true,
   })
-  assert.deepEqual(events, ['look', 'look'])
+  assert.deepEqual(events, ['look'])
 })

@@ -1,6 +1,6 @@
 /**
- * Waits for rows that other global transactions hold. A long wait must not hold row locks in the
- * database, because the holder may need those rows to roll back. So the work is rolled back
+ * Waits for rows that other global transactions hold. Work that can run again waits without the
+ * database's row locks, which the holder may need (row-lock-wait.ts has the rest). It is rolled back
  * locally, a placeholder branch without changes acquires the global locks, and the work runs again.
  * The work then registers a new branch instead of reusing the placeholder, because branches are
  * undone in reverse order of registration. The placeholder branch is reported as failed.
@@ -15,6 +15,7 @@ import {
   backoffMs,
   callWithContext,
   currentContext,
+  currentPart,
   sleep,
   type Clock,
   type Random,
@@ -26,7 +27,9 @@ import {
   lockOnlyXid,
   removeConstraintLocks,
 } from '@settee/tx/internal/resource'
-import type { BranchPort, ResourceHost } from '@settee/tx/internal/resource'
+import type { BranchPort, InternalResourceHost, ResourceHost } from '@settee/tx/internal/resource'
+import type { BlockedStatements } from './blocked-statements.ts'
+import { LocalReads } from './reads/local-reads.ts'
 import { watchLockWait, type Watched } from './watch.ts'
 
 /** The members of a resource's environment that a wait for global locks needs. */
@@ -34,6 +37,8 @@ export interface LockEnvironment extends Watched {
   readonly resourceId: string
   readonly port: BranchPort
   readonly holdLocks?: ResourceHost['holdLocks']
+  readonly withdrawBranch?: InternalResourceHost['withdrawBranch']
+  readonly blockedStatements?: BlockedStatements
   readonly clock: Clock
   readonly random: Random
   /** Maximum wait for global locks while no row locks are held, in ms. */
@@ -74,10 +79,17 @@ export async function retryOnConflict<Result>(
     }
     if ('result' in outcome) return outcome.result
     const { conflict } = outcome
+    prepareRepeat(conflict)
     placeholderBranchId = await watchLockWait(environment, conflict, () =>
       waitForLock(environment, xid, conflict, deadlineMs),
     )
   }
+}
+
+/** Throws if the work has done something that its local rollback has not undone. */
+function prepareRepeat(conflict: Conflict): void {
+  if (currentPart()?.scope.doomedBy !== undefined) throw conflict.error
+  LocalReads.discard(conflict)
 }
 
 const holderKey: unique symbol = Symbol.for('settee.at.lockHolder')
@@ -113,10 +125,12 @@ async function retryOutside<Result>(
     const heldLocks = await watchLockWait(environment, conflict, () =>
       holdLocks!({ resourceId, lockKeys, lockWaitMs }),
     )
+    const stopWatching = environment.blockedStatements?.watchKeys(heldLocks.xid, lockKeys)
     try {
       const context = { ...currentContext(), [holderKey]: heldLocks.xid }
       outcome = await callWithContext(context, attempt)
     } finally {
+      stopWatching?.()
       heldLocks.release()
     }
   }
@@ -151,7 +165,7 @@ async function waitForLock(
   }
 }
 
-export const readBackoff = { minMs: 5, maxMs: 250 } as const
+const readBackoff = { minMs: 5, maxMs: 250 } as const
 
 /**
  * Reports that a branch left no changes. A lost report is harmless, because phase two then finds no

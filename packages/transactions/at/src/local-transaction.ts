@@ -2,11 +2,23 @@
  * The changes and savepoints of a local transaction inside a global transaction. This class does no
  * I/O: the connection calls it after the server has run a statement.
  */
-import type { Conflict } from '@settee/drivers/internal'
+import type { Conflict, Outcome } from '@settee/drivers/internal'
+import { changedRows } from './branch.ts'
+import { lockKeysOf } from './lock-keys.ts'
+import { LocalReads } from './reads/local-reads.ts'
+import { SideEffects } from './side-effects.ts'
 import type { StatementUndoLog } from './undo/undo-log.ts'
+
+interface Savepoint {
+  readonly name: string
+  readonly statementCount: number
+  readonly sideEffects: SideEffects
+}
 
 export class LocalTransaction {
   readonly xid: string
+  readonly reads: LocalReads
+  readonly #sideEffects = new SideEffects()
   /**
    * The error after which the transaction can only be rolled back. The server may be unaware of it.
    */
@@ -14,10 +26,15 @@ export class LocalTransaction {
   /** The global lock conflict that made the transaction fail. */
   conflict: Conflict | undefined
   #statements: StatementUndoLog[] = []
-  #savepoints: { readonly name: string; readonly statementCount: number }[] = []
+  #savepoints: Savepoint[] = []
 
-  constructor(xid: string) {
+  /** @param beganMs the time on the monotonic clock. */
+  constructor(xid: string, beganMs: number) {
     this.xid = xid
+    this.reads = new LocalReads(beganMs, (index) => ({
+      lockKeys: lockKeysOf(this.#statements.slice(index).map(changedRows)),
+      nextIndex: this.#statements.length,
+    }))
   }
 
   /** The undo records, in execution order. */
@@ -30,7 +47,11 @@ export class LocalTransaction {
   }
 
   savepoint(name: string): void {
-    this.#savepoints.push({ name, statementCount: this.#statements.length })
+    this.#savepoints.push({
+      name,
+      statementCount: this.#statements.length,
+      sideEffects: new SideEffects(),
+    })
   }
 
   /**
@@ -40,10 +61,40 @@ export class LocalTransaction {
   rollbackTo(name: string): void {
     const index = this.#savepoints.findLastIndex((savepoint) => savepoint.name === name)
     if (index === -1) return
-    this.#statements.length = this.#savepoints[index]!.statementCount
-    this.#savepoints.length = index + 1
+    const { statementCount, sideEffects } = this.#savepoints[index]!
+    if (this.failure !== undefined || this.#statements.length > statementCount)
+      sideEffects.doom(this.failure)
+    this.#statements.length = statementCount
+    this.#savepoints.length = index
+    this.savepoint(name)
+    this.reads.forgetChangedRows()
     this.failure = undefined
     this.conflict = undefined
+  }
+
+  /** Call it when the application's transaction ends without a commit. */
+  noteRolledBack(): void {
+    if (this.conflict !== undefined) this.reads.noteConflict(this.conflict)
+    // Some ORMs end a transaction that has only read with ROLLBACK.
+    if (this.failure !== undefined || this.#statements.length > 0)
+      this.#sideEffects.doom(this.failure)
+  }
+
+  /** Commits with `commit`, and keeps the global transaction right if that fails. */
+  async end<Result>(commit: () => Promise<Outcome<Result>>): Promise<Outcome<Result>> {
+    this.#sideEffects.close()
+    try {
+      const outcome = await commit()
+      if ('result' in outcome) return outcome
+      this.conflict = outcome.conflict
+      this.failure = outcome.conflict.error
+      this.noteRolledBack()
+      return outcome
+    } catch (error) {
+      this.failure = error as Error
+      this.noteRolledBack()
+      throw error
+    }
   }
 
   /** Records RELEASE: drops the latest savepoint of this name and all later savepoints. */

@@ -13,7 +13,11 @@
  */
 import { runOutside } from '@settee/drivers/internal'
 import { isSetteeError, type Clock } from '@settee/kit/internal'
-import { BranchType, type InternalResourceHost } from '@settee/tx/internal/resource'
+import {
+  BranchType,
+  type ChangedColumns,
+  type InternalResourceHost,
+} from '@settee/tx/internal/resource'
 import type { Long } from '@settee/wire/internal'
 import type { LockEnvironment } from './global-lock.ts'
 import { noteCommit } from './retry-on-lock-conflict.ts'
@@ -32,6 +36,7 @@ export interface KeyedWrite<Result> {
   readonly lockKeys: string
   /** What `describeStatements` returns for the change. */
   readonly statement: string
+  readonly changes: ChangedColumns
   /**
    * Changes the row, writes the undo log and commits. It must not wait for a lock, and must write
    * nothing if a later branch of the transaction has an undo row.
@@ -204,7 +209,7 @@ export class LockFirst {
  */
 async function register(
   { port, resourceId, readStamp }: WriteEnvironment,
-  { xid, lockKeys, statement }: KeyedWrite<unknown>,
+  { xid, lockKeys, statement, changes }: KeyedWrite<unknown>,
 ): Promise<Long | undefined> {
   const registration = {
     xid,
@@ -214,6 +219,7 @@ async function register(
     lockWaitMs: 0,
     holdsRowLocks: false,
     statement,
+    changes,
     stamp: await readStamp?.(),
   }
   try {

@@ -84,11 +84,11 @@ function formatKeys(keysByTable: LockKeys): string {
   return formatLockKeys(tables)
 }
 
-function escapeTable(name: string): string {
+export function escapeTable(name: string): string {
   return escape(name, /[,;:]/g)
 }
 
-function escapeKey(key: string): string {
+export function escapeKey(key: string): string {
   return key === '' ? '%00' : escape(key, /[,;]/g)
 }
 

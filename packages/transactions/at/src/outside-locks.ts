@@ -21,6 +21,8 @@ import {
 const promptAnswerMs = 200
 /** The further wait for the coordinator if an undo log has the row, because it may be committed. */
 const lateAnswerMs = 1000
+/** How long the database's stamp is reused, in ms. */
+const stampTtlMs = 60_000
 /** Maximum number of rows in one lock query to the coordinator, whose frames have a size limit. */
 const rowsPerLockQuery = 5000
 
@@ -33,7 +35,10 @@ export interface UnknownRows {
 
 export class OutsideLocks<Session> {
   readonly branches: OpenBranches<Session>
+  /** Identifies the database, so that its locks count under any resource id. Default: none. */
+  readStamp: ((session: Session) => string | Promise<string>) | undefined
   readonly #environment: LockEnvironment
+  #stamp: { readonly value: string | undefined; readonly expiresMs: number } | undefined
   /** The lock queries that the coordinator has not answered promptly, and that are still pending. */
   #overdueCount = 0
 
@@ -119,9 +124,17 @@ export class OutsideLocks<Session> {
     session: Session,
     rows: readonly LockableRecords[],
   ): Promise<'free' | 'held' | 'logged'> {
-    const { port, resourceId } = this.#environment
+    const { port, resourceId, clock } = this.#environment
+    if (this.#stamp === undefined || this.#stamp.expiresMs < clock.monotonic())
+      this.#stamp = {
+        value: await this.readStamp?.(session),
+        expiresMs: clock.monotonic() + stampTtlMs,
+      }
+    const stamp = this.#stamp.value
     const ask = (): Promise<boolean | undefined> =>
-      port.isLockable(outsideHolderXid(), resourceId, lockKeysOf(rows)).catch(() => undefined)
+      port
+        .isLockable(outsideHolderXid(), resourceId, lockKeysOf(rows), stamp)
+        .catch(() => undefined)
     const answer = this.#overdueCount === 0 ? ask() : undefined
     let isLockable = answer && (await this.#within(promptAnswerMs, answer))
     if (isLockable === undefined) {

@@ -21,15 +21,18 @@ import {
   BranchStatus,
   BranchType,
   type BranchPort,
+  type InternalResourceHost,
   type Resource,
   type ResourceHost,
   type UndoLogKey,
 } from '@settee/tx/internal/resource'
+import { BlockedStatements } from './blocked-statements.ts'
 import type { BranchEnvironment } from './branch.ts'
 import type { DirtyReport } from './dirty-report.ts'
 import { createLockFirst } from './lock-first.ts'
 import { checkOutsideTables, OutsideTables } from './outside-tables.ts'
 import { OutsideWriteMonitor, type OutsideOptions } from './outside-writes.ts'
+import { ReadTracker, type ReadCatalog } from './reads/read-tracker.ts'
 import type { SeataNamespace } from './undo/jackson-codec.ts'
 import { loadUndo } from './load-undo.ts'
 import type { UndoDialect } from './undo-branch.ts'
@@ -49,7 +52,7 @@ export interface AtOptions extends OutsideOptions {
   readonly undoNamespace?: SeataNamespace
   /** Maximum wait for global locks while no row locks are held, in ms. Default 10,000. */
   readonly lockWaitMs?: number
-  /** Maximum wait of a COMMIT for global locks, while it holds row locks, in ms. Default 100. */
+  /** Maximum wait of a COMMIT for global locks, while it holds row locks, in ms. Default: `lockWaitMs`. */
   readonly lockWaitWithRowLocksMs?: number
   /** Maximum number of rows that one statement may change. Default 10,000. */
   readonly maxRows?: number
@@ -159,30 +162,48 @@ export function branchEnvironmentOf(
   system: DatabaseSystem,
   outsideWrites: OutsideWriteMonitor = new OutsideWriteMonitor(options, system),
 ): BranchEnvironment {
-  const { lockWaitMs, lockWaitWithRowLocksMs, maxRows, maxUndoLength } = options
+  const { lockWaitWithRowLocksMs, maxRows, maxUndoLength, clock = systemClock } = options
+  const { reportBlocked, withdrawBranch } = options as Partial<InternalResourceHost>
+  const lockWaitMs = atOption('lockWaitMs', options.lockWaitMs, 10_000, durationOrZeroRange)
   return {
     resourceId,
     port: options.port,
     holdLocks: options.holdLocks,
     outsideWrites,
     outsideTables: new OutsideTables(options, system),
-    lockFirst: createLockFirst(options, options.clock ?? systemClock),
+    lockFirst: createLockFirst(options, clock),
+    blockedStatements: new BlockedStatements(reportBlocked, resourceId, clock),
+    withdrawBranch,
     undoNamespace: options.undoNamespace ?? 'org.apache.seata',
     limits: {
-      lockWaitMs: atOption('lockWaitMs', lockWaitMs, 10_000, durationOrZeroRange),
+      lockWaitMs,
       lockWaitWithRowLocksMs: atOption(
         'lockWaitWithRowLocksMs',
         lockWaitWithRowLocksMs,
-        100,
+        lockWaitMs,
         durationOrZeroRange,
       ),
       maxRows: atOption('maxRows', maxRows, 10_000, countRange),
       maxUndoLength: atOption('maxUndoLength', maxUndoLength, 256 * 2 ** 20, countRange),
     },
-    clock: options.clock ?? systemClock,
+    clock,
     random: options.random ?? systemRandom,
     watch: createWatch(options, system, resourceId),
   }
+}
+
+export function createReadTracker<Session>(
+  options: AtOptions,
+  { resourceId, clock, outsideWrites }: BranchEnvironment,
+  catalog: ReadCatalog<Session>,
+): ReadTracker<Session> {
+  const { readSetOf } = options as Partial<InternalResourceHost>
+  const reads = new ReadTracker(
+    { readSetOf, resourceId, clock, ttlMs: tableTtlOf(options) },
+    catalog,
+  )
+  outsideWrites.schemaListeners.add(() => reads.clear())
+  return reads
 }
 
 /** Longest wait of a rollback for a row lock of the database, in ms. */

@@ -1,14 +1,15 @@
 /**
  * Runs the transaction of an ORM again when a global transaction holds one of its rows.
  *
- * A local transaction cannot wait long at its COMMIT: it holds row locks that the holder of the
- * global lock may need. Each ORM wraps the resulting error differently, and some drop its cause, so
+ * A local transaction that waits at its COMMIT gives way if the holder of the global lock needs its
+ * row locks. Each ORM wraps the resulting error differently, and some drop its cause, so
  * the connection reports the conflict through the request context instead.
  */
 import type { Conflict, Outcome } from '@settee/drivers/internal'
 import {
   branchXid,
   currentContext,
+  currentPart,
   runWithContext,
   trackWork,
   type SetteeError,
@@ -40,8 +41,8 @@ function currentAttempt(): Attempt | undefined {
  * )
  * ```
  *
- * `work` may run several times, so it must not call other services. It does not run again once it
- * has committed something.
+ * `work` does not run again once it has committed something, called another service or sent a
+ * message. To repeat such work, use `retryOnConflict` of `tx.run`.
  *
  * @throws SETTEE_TX_LOCK_CONFLICT when the rows are held longer than `lockWaitMs` of the database,
  *   and any error of `work`.
@@ -57,12 +58,15 @@ async function runUntilFree<Result>(work: () => Result | PromiseLike<Result>): P
   let environment: LockEnvironment | undefined
   async function runOnce(): Promise<Outcome<Result>> {
     const attempt: Attempt = { xid, outer }
-    const context = { ...currentContext(), [attemptKey]: attempt }
+    const ownContext = { ...currentContext(), [attemptKey]: attempt }
+    const { part, context = ownContext } = currentPart()?.openPart(ownContext) ?? {}
     try {
       return { result: await runWithContext(context, work) }
     } catch (error) {
       const { lockConflict, hasCommitted } = attempt
-      if (lockConflict === undefined || hasCommitted === true) throw error
+      if (lockConflict === undefined) throw error
+      part?.fail('the function of retryOnLockConflict', error)
+      if (hasCommitted === true || part?.hasEffects === true) throw error
       environment ??= lockConflict.environment
       // Retry only for conflicts in the first database, because a single local transaction cannot
       // involve a second database.
@@ -94,9 +98,11 @@ export function failByConflict(environment: LockEnvironment, conflict: Conflict)
     attempt.lockConflict = { environment, conflict }
     return error
   }
-  return txError(
-    'SETTEE_TX_LOCK_CONFLICT',
-    `${error.message}. To wait for the row, wrap the local transaction in retryOnLockConflict()`,
-    { details: error.details },
-  )
+  const advice =
+    currentContext().xid === undefined
+      ? 'If the local transaction calls no other service, retryOnLockConflict() can run it again'
+      : 'The option retryOnConflict of tx.run repeats the whole transaction'
+  return txError('SETTEE_TX_LOCK_CONFLICT', `${error.message}. ${advice}`, {
+    details: error.details,
+  })
 }

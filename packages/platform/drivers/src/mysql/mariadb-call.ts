@@ -2,6 +2,7 @@
  * One statement of the application on `mariadb`, intercepted before the driver's method is called.
  */
 import { findPlaceholders, type QuotingMode } from '@settee/sql/internal/text'
+import { readResultOf, type ReadResult } from '../read-result.ts'
 import { encodeGeometry, isGeoJson } from './geometry.ts'
 import type { MariadbConnection, MariadbParameters, MariadbPrepared } from './mariadb-driver.ts'
 import { isOk, type MariadbSession } from './mariadb-session.ts'
@@ -48,6 +49,14 @@ export class MariadbCall implements StatementCall {
     this.values = options.text.values
     this.isPrepared = options.isPrepared
     this.batch = options.batch
+  }
+
+  get readResult(): ReadResult | undefined {
+    const outcome = this.#options.stream === undefined ? this.outcome : undefined
+    const [rows, columns] = hasMeta(outcome) ? outcome : [outcome, Object(outcome).meta as unknown]
+    const names =
+      Array.isArray(columns) && columns.map((one: { name?: () => unknown }) => one.name?.())
+    return readResultOf(rows, names)
   }
 
   buffer(): void {

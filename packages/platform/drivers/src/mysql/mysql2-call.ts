@@ -9,6 +9,7 @@
  * statement arrive. The delivery of buffered rows respects `pause()`.
  */
 import { outsideXid } from '../outside-writes.ts'
+import { readResultOf, type ReadResult } from '../read-result.ts'
 import { ResponseReader } from './mysql2-answer.ts'
 import {
   isExecute,
@@ -90,6 +91,12 @@ export class Mysql2Call implements StatementCall {
     command.emit = this.#captureEvent.bind(this)
     // Makes the driver refuse LOAD DATA LOCAL INFILE, which would write rows without an image.
     if (xid !== outsideXid) command._streamFactory = undefined
+  }
+
+  get readResult(): ReadResult | undefined {
+    const [, rows, fields] = (this.#outcome ?? []) as readonly unknown[]
+    const names = Array.isArray(fields) && fields.map((one?: { name?: unknown }) => one?.name)
+    return readResultOf(rows, names)
   }
 
   buffer(): void {

@@ -159,10 +159,20 @@ export interface PacketWriter {
 export interface Mysql2Pool extends EventEmitter {
   query: (...args: never[]) => unknown
   execute: (...args: never[]) => unknown
-  readonly config: { readonly connectionConfig: Mysql2Config }
+  readonly config: { readonly connectionConfig: Mysql2Config; connectionLimit: number }
+  readonly _allConnections: Denque<Mysql2Connection>
+  /** The callers that wait for a connection. */
+  readonly _connectionQueue: Denque<ConnectionCallback>
   readonly _freeConnections: { readonly length: number }
   getConnection: (callback: ConnectionCallback) => void
   releaseConnection: (connection: Mysql2Connection) => void
+}
+
+interface Denque<Item> {
+  readonly length: number
+  peekBack(): Item | undefined
+  toArray(): Item[]
+  removeOne(index: number): unknown
 }
 
 export type PoolFactory = new (options: {

@@ -5,6 +5,7 @@
  */
 import { tolerateLostConnection } from '@settee/kit/internal'
 import { runOutside, trackAcquisition } from '../caller-context.ts'
+import { maxExtraConnections, type Bypass } from '../pool-queues.ts'
 import { interceptConnection, type Mysql2Interception } from './mysql2-connection.ts'
 import type {
   ConnectionCallback,
@@ -52,10 +53,26 @@ export function interceptPool(pool: Mysql2Pool, connectAt: ConnectAt): MysqlSour
     else runOutside(call)
   }
 
+  /** Call it directly after `acquire`, which has put its caller last in the queue or served it. */
+  function findBypass(): Bypass {
+    const { config, _connectionQueue: queue } = pool
+    const callback = queue.peekBack()
+    return () => {
+      const [index, limit] = [queue.toArray().indexOf(callback!), config.connectionLimit]
+      if (index === -1) return true
+      if (pool._allConnections.length >= limit + maxExtraConnections) return false
+      queue.removeOne(index)
+      config.connectionLimit = Infinity
+      runOutside(() => getConnection.call(pool, callback!))
+      config.connectionLimit = limit
+      return true
+    }
+  }
+
   function release(connection: Mysql2Connection): void {
     const interception = interceptions.get(connection)
     if (interception?.isInUse !== true) {
-      releaseConnection.call(pool, connection)
+      if (!closeIfExtra(pool, connection)) releaseConnection.call(pool, connection)
       return
     }
     void interception.rollBackIfOpen().then(() => releaseConnection.call(pool, connection))
@@ -63,12 +80,24 @@ export function interceptPool(pool: Mysql2Pool, connectAt: ConnectAt): MysqlSour
 
   replaceMethods(pool, {
     getConnection: (callback) =>
-      void trackAcquisition(callback, (bound) => acquire(bound as ConnectionCallback)),
+      void trackAcquisition(callback, (bound) => acquire(bound as ConnectionCallback), findBypass),
     releaseConnection: release,
   })
   const source = sourceBeside(pool)
   sources.set(pool, source)
   return source
+}
+
+/** Returns false unless the pool has more connections than its limit allows. */
+function closeIfExtra(pool: Mysql2Pool, connection: Mysql2Connection): boolean {
+  const { _allConnections: connections, config } = pool
+  if (config.connectionLimit === 0 || connections.length <= config.connectionLimit) return false
+  const index = connections.toArray().indexOf(connection)
+  if (index === -1) return false
+  // If the driver removed it, the first caller in the queue would go to its end.
+  connections.removeOne(index)
+  Object.assign(connection, { _pool: null }).destroy()
+  return true
 }
 
 /**

@@ -23,6 +23,7 @@
  * In names, "own" means internal: a statement or connection of AT mode, not of the application.
  */
 import type { SeesOutsideWrites } from '../outside-writes.ts'
+import type { ReadResult } from '../read-result.ts'
 
 /** A value in the server's text protocol: a string, the bytes of a binary column, or NULL. */
 export type RawValue = string | Buffer | null
@@ -233,6 +234,8 @@ export interface StatementCall extends StatementText {
    * it. Returns undefined if the call needs the driver's own command.
    */
   forBatch?(replacement: StatementText, state: SessionState): InternalStatement | undefined
+  /** The rows of the last run, unless they were streamed. */
+  readonly readResult?: ReadResult | undefined
   /** From now on, buffers streamed rows until `handle` ends. */
   buffer(): void
   /**

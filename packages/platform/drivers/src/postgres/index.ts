@@ -1,6 +1,6 @@
 /** The adapters of `pg` and `postgres`. For Settee's own packages, not for applications. */
 export { limitPool } from './limited-pool.ts'
-export type { ClientMode, Handled, PgMode, SqlMode } from './mode.ts'
+export type { ClientMode, Handled, OnRead, PgMode, SqlMode } from './mode.ts'
 export { inOwnTransaction } from './own-transaction.ts'
 export { interceptClient } from './pg-connection.ts'
 export {

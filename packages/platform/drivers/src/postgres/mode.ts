@@ -4,6 +4,7 @@
  */
 import type { Conflict, ConflictRetry, Outcome } from '../lock-conflict.ts'
 import type { SeesOutsideWrites } from '../outside-writes.ts'
+import type { EndRead } from '../read-result.ts'
 import type { Watched } from '../watch-statement.ts'
 import type { Connection, PgClient, PgQuery, PgResult } from './pg-driver.ts'
 
@@ -17,6 +18,9 @@ interface PlanKind {
   readonly kind: string
 }
 
+/** Receives what the adapter must call when a read that it sends unchanged has ended. */
+export type OnRead = (end: EndRead) => void
+
 /** A mode on one connection. `AtClient` documents the members. */
 export interface ClientMode extends Watched {
   readonly isOpen: boolean
@@ -26,7 +30,7 @@ export interface ClientMode extends Watched {
   handle(
     query: PgQuery,
     xid: string | undefined,
-    options?: { readonly isPooled?: boolean; readonly plan?: PlanKind },
+    options?: { readonly isPooled?: boolean; readonly plan?: PlanKind; readonly onRead?: OnRead },
   ): Promise<Handled>
   checkReads(text: unknown, xid: string | undefined): Promise<void>
   /**
@@ -52,7 +56,7 @@ export interface SqlMode extends PgMode, SeesOutsideWrites {
    * Whether the driver may send a statement of a global transaction unchanged, on any connection.
    * @throws SETTEE_TX_UNSUPPORTED_SQL for a statement that cannot run on a pool.
    */
-  readonly passesOnPool: (pool: Connection, text: string) => Promise<boolean>
+  readonly passesOnPool: (pool: Connection, query: PgQuery, onRead: OnRead) => Promise<boolean>
 }
 
 /** A mode on one database. */

@@ -60,6 +60,7 @@ import {
   type InternalQueryClass,
   type InternalQueryHost,
 } from './own-query.ts'
+import { observePgRead } from './observe-read.ts'
 import { PgPipeline } from './prepared/pg-pipeline.ts'
 import { parseSequelizeInsert, runSequelizeInsert } from './sequelize-insert.ts'
 import { isCopyFromStdin } from './statements.ts'
@@ -430,7 +431,11 @@ export class PgConnection implements InternalQueryHost {
       if (preparedText === undefined) await this.#parse(text, name)
     }
     const rawQuery = { text, values, binary, rowMode: 'array', types: rawText } as const
-    return mode.handle(rawQuery, xid, { isPooled, plan })
+    return mode.handle(rawQuery, xid, {
+      isPooled,
+      plan,
+      onRead: (end) => observePgRead(query, end),
+    })
   }
 
   async #runThroughMode(

@@ -15,12 +15,14 @@ import {
   bindCallbacks,
   keepContext,
   override,
+  runAsPart,
   runOutside,
   trackAcquisition,
   trackStatement,
 } from '../caller-context.ts'
 import { branchError } from '../errors.ts'
 import type { ConflictRetry, Outcome } from '../lock-conflict.ts'
+import { enterQueue, maxExtraConnections, type Bypass } from '../pool-queues.ts'
 import {
   connectionOf,
   interceptClient,
@@ -38,6 +40,7 @@ import {
 } from './pg-driver.ts'
 import { setRole } from '../guard/handles.ts'
 import { guardWrites } from '../guard/install.ts'
+import type { DriverClient } from './pg-internals.ts'
 
 /** The client type that a pool's `connect` gives. */
 export type ClientOf<Pool extends PgPool> = Pool['connect'] extends {
@@ -66,6 +69,8 @@ interface DriverPool extends PgPool {
   readonly _clients: readonly PgClientLike[]
   /** The callers that wait for a connection. */
   readonly _pendingQueue: object[]
+  readonly idleCount: number
+  readonly options: PgPool['options'] & { readonly max: number }
   newClient(pending: unknown): void
   listenerCount(event: 'acquire'): number
   _release(client: object, idleListener: unknown, error: unknown): void
@@ -111,13 +116,10 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
   guardWrites(pool)
   setRole(pool, 'wrapped')
   tolerateLostConnection(pool)
-  const {
-    newClient,
-    connect,
-    end,
-    query,
-    _release: release,
-  } = pool as unknown as Record<'newClient' | 'connect' | 'end' | 'query' | '_release', Method>
+  const { newClient, connect, end, query } = pool as unknown as Record<
+    'newClient' | 'connect' | 'end' | 'query',
+    Method
+  >
   const intercept = (client: PgClientLike | undefined): void => {
     if (client === undefined) return
     tolerateLostConnection(client)
@@ -133,10 +135,16 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
   let isRetryableQuery = false
   override(pool, 'connect', (...args: unknown[]) => {
     if (!isRetryableQuery)
-      return trackAcquisition(args[0], (callback) => connect.call(pool, callback))
+      return trackAcquisition(
+        args[0],
+        (callback) => connect.call(pool, callback),
+        () => findBypass(pool),
+      )
     // This is the call that the driver's own `query` makes.
     const callback = args[0] as Method
+    let leaveQueue: (() => void) | undefined
     const onConnected: Method = (error, client, done) => {
+      leaveQueue?.()
       const connection = client === undefined ? undefined : connectionOf(client as object)
       if (connection !== undefined) connection.isPooled = true
       try {
@@ -145,13 +153,12 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
         if (connection !== undefined) connection.isPooled = false
       }
     }
-    return connect.call(pool, keepContext(onConnected))
+    const result = connect.call(pool, keepContext(onConnected))
+    if (pool._pendingQueue.length > pool.idleCount) leaveQueue = enterQueue(findBypass(pool))
+    return result
   })
   override(pool, 'end', (...args: unknown[]) => end.apply(pool, bindCallbacks(args)))
-  override(pool, '_release', (client: object, idleListener: unknown, error: unknown) => {
-    if (error === undefined || error === null || error === false) connectionOf(client)?.settle()
-    return release.call(pool, client, idleListener, error)
-  })
+  interceptRelease(pool)
   override(pool, 'query', (...args: unknown[]) => {
     const xid = branchXid() ?? outsideXidOf(environmentOf, args[0])
     // A submittable, such as a cursor, can be sent only once.
@@ -166,6 +173,29 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
       }
     })
   })
+}
+
+/** Ends what a returned connection has left open, and closes a connection beyond the pool's limit. */
+function interceptRelease(pool: DriverPool): void {
+  const { _release: release } = pool as unknown as Record<'_release', Method>
+  override(pool, '_release', (client: object, idleListener: unknown, error: unknown) => {
+    if (error === undefined || error === null || error === false) connectionOf(client)?.settle()
+    const isExtra =
+      pool._clients.length > pool.options.max && (client as DriverClient).readyForQuery
+    return release.call(pool, client, idleListener, isExtra ? error || true : error)
+  })
+}
+
+/** Call it directly after `connect`, which has put its caller last in the queue or served it. */
+function findBypass(pool: DriverPool): Bypass {
+  const pending = pool._pendingQueue.at(-1)
+  return () => {
+    const index = pool._pendingQueue.indexOf(pending!)
+    if (index === -1) return true
+    if (pool._clients.length >= pool.options.max + maxExtraConnections) return false
+    pool.newClient(pool._pendingQueue.splice(index, 1)[0])
+    return true
+  }
 }
 
 /**
@@ -279,8 +309,8 @@ async function runTransaction(
   work: (client: PgClient) => Promise<unknown>,
 ): Promise<unknown> {
   const xid = branchXid()
-  if (xid !== undefined) return environment.retryOnConflict(xid, () => attempt(pool, work, true))
-  return runOnce(pool, work)
+  if (xid === undefined) return runOnce(pool, work)
+  return environment.retryOnConflict(xid, () => runAsPart(() => attempt(pool, work, true)))
 }
 
 function attempt(

@@ -24,6 +24,7 @@ import { planDelete, planUpdate } from './analyze-change.ts'
 import { planInsert } from './analyze-insert.ts'
 import { callsIn, refuseAssignments, refuseNested } from './expressions.ts'
 import type { Plan } from './plan.ts'
+import { findSources } from './read-sources.ts'
 import { slice, type Fragment } from './sql-fragment.ts'
 import { isAlias, tablesOf } from './table-references.ts'
 
@@ -40,7 +41,10 @@ export function analyzeMysql(text: string, mode: MysqlMode): readonly Plan[] {
       'send it alone',
     )
   }
-  return statements.map((statement) => planOf(text, statement))
+  return statements.map((statement) => {
+    const [plan, sources] = [planOf(text, statement), findSources(statement)]
+    return sources.length === 0 ? plan : { ...plan, sources }
+  })
 }
 
 function planOf(text: string, statement: MysqlStatement): Plan {

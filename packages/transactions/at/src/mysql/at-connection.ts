@@ -47,6 +47,7 @@ import {
   type CallContext,
   type Step,
 } from './steps.ts'
+import { trackChange, trackRead, type TrackedStep } from './tracked-steps.ts'
 
 export function createAtConnection(
   environment: AtEnvironment,
@@ -132,11 +133,13 @@ class MysqlAtConnection implements AtConnection {
   }
 
   async release(): Promise<void> {
+    this.#local?.noteRolledBack()
     this.#local = undefined
     await this.#session.run(rollbackSql)
   }
 
   reset(): void {
+    this.#local?.noteRolledBack()
     this.#local = undefined
   }
 
@@ -154,7 +157,10 @@ class MysqlAtConnection implements AtConnection {
       callContext.call.noteReadOnly?.()
       for (const step of steps) {
         await this.#checkPassThrough(step.plan)
-        await runStep(callContext, step, step.plan.text)
+        const run = () => runStep(callContext, step, step.plan.text)
+        await (
+          await trackRead(this.#track(callContext, step), undefined, run)
+        )()
       }
       return
     }
@@ -171,7 +177,7 @@ class MysqlAtConnection implements AtConnection {
   async #attempt(callContext: CallContext, steps: readonly Step[]): Promise<Outcome<void>> {
     const environment = this.#environment
     const session = this.#session
-    const local = new LocalTransaction(callContext.xid)
+    const local = new LocalTransaction(callContext.xid, environment.clock.monotonic())
     this.#checkedTables = new Set()
     const preparedChanges = []
     for (const step of steps)
@@ -184,6 +190,7 @@ class MysqlAtConnection implements AtConnection {
         const conflict = await waitForGlobalLocks(environment, callContext.xid, locked, 0)
         if (conflict === undefined) continue
         await rollBack(session, conflict.error)
+        local.reads.noteConflict(conflict)
         return { conflict }
       }
     } catch (error) {
@@ -191,7 +198,9 @@ class MysqlAtConnection implements AtConnection {
       invalidateTables(environment, error)
       throw error
     }
-    return this.#commitAsBranch(local, undefined, 0)
+    const outcome = await this.#commitAsBranch(local, undefined, 0)
+    if ('conflict' in outcome) local.reads.noteConflict(outcome.conflict)
+    return outcome
   }
 
   // --------------------------------------------------------------- inside of a local transaction
@@ -200,6 +209,7 @@ class MysqlAtConnection implements AtConnection {
     const { plan } = step
     const local = this.#local
     if (plan.kind === 'TRANSACTION' && plan.action === 'rollback') {
+      local?.noteRolledBack()
       this.#local = undefined
       await runStep(callContext, step, plan.text)
       return
@@ -240,7 +250,7 @@ class MysqlAtConnection implements AtConnection {
   }
 
   #begin(xid: string): void {
-    this.#local = new LocalTransaction(xid)
+    this.#local = new LocalTransaction(xid, this.#environment.clock.monotonic())
     this.#checkedTables = new Set()
   }
 
@@ -285,11 +295,14 @@ class MysqlAtConnection implements AtConnection {
   async #commit(local: LocalTransaction, commit: () => Promise<unknown>): Promise<void> {
     this.#local = undefined
     if (local.failure !== undefined) {
+      local.noteRolledBack()
       await rollBack(this.#session, local.failure)
       throw local.failure
     }
     const { lockWaitWithRowLocksMs } = this.#environment.limits
-    const outcome = await this.#commitAsBranch(local, commit, lockWaitWithRowLocksMs)
+    const outcome = await local.end(() =>
+      this.#commitAsBranch(local, commit, lockWaitWithRowLocksMs),
+    )
     if ('conflict' in outcome) throw failByConflict(this.#environment, outcome.conflict)
   }
 
@@ -374,8 +387,9 @@ class MysqlAtConnection implements AtConnection {
       })
     if (!isChangePlan(plan)) {
       await this.#checkPassThrough(plan)
+      const read = await trackRead(this.#track(callContext, step), local, () => run(plan.text))
       return async () => {
-        await run(plan.text)
+        await read()
         return { undo: [] }
       }
     }
@@ -398,7 +412,11 @@ class MysqlAtConnection implements AtConnection {
       checkedTables: this.#checkedTables,
       pendingStatements,
     }
-    return prepareChange(execution, plan)
+    return trackChange(this.#track(callContext, step), local, await prepareChange(execution, plan))
+  }
+
+  #track(context: CallContext, step: Step): TrackedStep {
+    return { environment: this.#environment, session: this.#session, context, step }
   }
 
   async #checkPassThrough(plan: Plan): Promise<void> {

@@ -3,6 +3,7 @@ import type { MysqlSession, OwnConnections } from '@settee/drivers/internal/mysq
 import type { MysqlMode } from '@settee/sql/internal/mysql'
 import type { BranchEnvironment } from '../branch.ts'
 import type { OutsideLocks } from '../outside-locks.ts'
+import type { ReadTracker } from '../reads/read-tracker.ts'
 import type { Plan } from './plan.ts'
 import type { RoutineCache } from './routines.ts'
 import type { TableCache } from './table-meta.ts'
@@ -12,6 +13,7 @@ export interface AtEnvironment extends BranchEnvironment {
   readonly tables: TableCache
   readonly outsideLocks: OutsideLocks<MysqlSession>
   readonly routines: RoutineCache
+  readonly reads: ReadTracker<MysqlSession>
   readonly undoTable: UndoTable
   /**
    * Connections that read keys for outside-write.ts and generated-numbers.ts. Undefined if AT mode

@@ -37,6 +37,7 @@ import {
   atOption,
   branchEnvironmentOf,
   createAtResource,
+  createReadTracker,
   preparedStatementsOf,
   rollbackLockTimeoutOf,
   tableTtlOf,
@@ -49,6 +50,7 @@ import type { BranchKey } from '../undo/undo-log.ts'
 import { analyzeMysql } from './analyze-sql.ts'
 import { createAtConnection } from './at-connection.ts'
 import type { AtEnvironment } from './environment.ts'
+import { createReadCatalog } from './read-catalog.ts'
 import { createRoutineCache } from './routines.ts'
 import { createTableCache } from './table-meta.ts'
 import { createUndoDialect } from './undo-dialect.ts'
@@ -222,6 +224,7 @@ function openResource(
     `${database}.${table}`,
   )
   const phaseTwo = createAtResource(environment, dialect, undoRows, { ...options, end })
+  environment.outsideLocks.readStamp = (session) => identity.stampOf(session, session)
   const resource = withIdentity(phaseTwo, {
     ...options,
     environment,
@@ -273,6 +276,7 @@ function createEnvironment(
     tables,
     outsideLocks: new OutsideLocks(baseEnvironment, source),
     routines,
+    reads: createReadTracker(options, baseEnvironment, createReadCatalog(tables)),
     undoTable,
     preparedStatements: preparedStatementsOf(options),
     planOf: createPlanner(atOption('maxPlans', options.maxPlans, 2000, countRange), analyzeMysql),

@@ -50,11 +50,15 @@ function equalitiesIn(
 /** The value of a key column. Undefined if the comparison could match several stored values. */
 export function keyValueOf(
   equalities: Equalities,
-  { name, type }: Column,
+  column: Column,
   values: readonly BoundValue[],
 ): string | bigint | undefined {
-  const constant = equalities.get(name.toLowerCase())
-  const value = typeof constant === 'object' ? values[constant.index] : constant
+  const constant = equalities.get(column.name.toLowerCase())
+  return readKeyValue(column, typeof constant === 'object' ? values[constant.index] : constant)
+}
+
+/** Like {@link keyValueOf}, for a value that the column is compared with. */
+export function readKeyValue({ type }: Column, value: BoundValue): string | bigint | undefined {
   // These characters are the same in every character set of a client.
   if (type.kind === 'text')
     return typeof value === 'string' && /^[\w.:@/+-]{1,255}$/.test(value) ? value : undefined

@@ -5,7 +5,8 @@
  * not work inside the application's transaction: InnoDB keeps row locks after ROLLBACK TO
  * SAVEPOINT, and the holder may need those rows to roll back. So the statement waits before it
  * runs, for the rows that a second connection finds without locking them. If it still hits a global
- * lock, it waits only `lockWaitWithRowLocksMs`, is rolled back to its savepoint, and fails.
+ * lock, it waits with its row locks (../row-lock-wait.ts). If that fails, it is rolled back to its
+ * savepoint.
  *
  * If the statement's rows cannot be found, it is checked against the tables that it may concern.
  */
@@ -18,7 +19,7 @@ import {
   type SessionState,
   type StatementCall,
 } from '@settee/drivers/internal/mysql'
-import { txError } from '@settee/tx/internal/resource'
+import { lockOnlyXid, txError } from '@settee/tx/internal/resource'
 import { changedRows, type RecordedStatement } from '../branch.ts'
 import { retryOnConflict } from '../global-lock.ts'
 import type { LockableRecords } from '../lock-keys.ts'
@@ -26,6 +27,7 @@ import { allTables } from '../open-branches.ts'
 import type { UnknownRows } from '../outside-locks.ts'
 import { CheckedRows, isSetteeTable, isRefusal } from '../outside-writes.ts'
 import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
+import { waitWithRowLocks } from '../row-lock-wait.ts'
 import { quoteName } from './column-types.ts'
 import { columnsNamed } from './constraints.ts'
 import { DependentRows } from './dependent-rows.ts'
@@ -70,6 +72,9 @@ const checkedRowsCache = memoize((_session: ApplicationSession) => ({
 }))
 
 /** Runs one call of the application outside of global transactions. */
+/** The longest wait with row locks that the coordinator cannot end for a rollback, in ms. */
+const maxPollMs = 100
+
 export class OutsideWrite {
   readonly #environment: AtEnvironment
   readonly #session: ApplicationSession
@@ -221,7 +226,8 @@ export class OutsideWrite {
     checkedRows: CheckedRows,
   ): Promise<void> {
     const environment = this.#environment
-    const limits = { lockWaitMs: environment.limits.lockWaitWithRowLocksMs }
+    const { lockWaitWithRowLocksMs } = environment.limits
+    const limits = { lockWaitMs: Math.min(lockWaitWithRowLocksMs, maxPollMs) }
     let conflict: Conflict | undefined
     await this.#session.run('SAVEPOINT settee_write')
     try {
@@ -232,6 +238,16 @@ export class OutsideWrite {
         outsideXid,
         async () => {
           conflict = await this.#findConflict({ ...written, rows })
+          if (conflict !== undefined && !('isFree' in conflict)) {
+            const waiting = waitWithRowLocks(
+              environment,
+              lockOnlyXid,
+              conflict,
+              lockWaitWithRowLocksMs,
+            )
+            await waiting.catch(() => Promise.reject(conflict!.error))
+            conflict = await this.#findConflict({ ...written, rows })
+          }
           return conflict === undefined ? { result: undefined } : { conflict }
         },
       )

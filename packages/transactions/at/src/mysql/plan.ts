@@ -1,5 +1,6 @@
 /** What to do with a statement inside a global transaction. */
 import type { TransactionStatement } from '@settee/sql/internal/mysql'
+import type { Source } from '../reads/statement-reads.ts'
 import type { NamedCall } from './expressions.ts'
 import type { Equalities } from './named-keys.ts'
 import type { Fragment } from './sql-fragment.ts'
@@ -12,6 +13,8 @@ interface PlanBase {
   readonly text: Fragment
   /** The functions that the statement calls and that may be stored functions. */
   readonly calls: readonly NamedCall[]
+  /** The tables that it names; absent if there are none. */
+  readonly sources?: readonly Source[]
 }
 
 /** A statement that changes no rows and runs unchanged. */

@@ -45,6 +45,7 @@ import {
   type WritePlan,
 } from './plan.ts'
 import { lookupColumnsOf } from './preparable.ts'
+import { findSources } from './read-sources.ts'
 import { imageColumns, joinReturning, splitReturning } from './returning.ts'
 import { planLock } from './row-locks.ts'
 import { expectAllowed, refuseNested } from './statement-kinds.ts'
@@ -72,12 +73,17 @@ export function analyzeSql(analysis: Analysis, text: string): Plan {
 
 function analyzeOne(analysis: Analysis, sql: SqlText): SinglePlan {
   const statement = expectAllowed(analysis.grammar, sql.text)
+  const sources = findSources(statement)
+  const reading = sources.length === 0 ? {} : { sources }
   try {
-    return addFallback(analysis, sql.text, planStatement(analysis, sql, statement))
+    return {
+      ...addFallback(analysis, sql.text, planStatement(analysis, sql, statement)),
+      ...reading,
+    }
   } catch (error) {
     const refusal = captureRefusalOf(error)
     if (refusal === undefined) throw error
-    return { kind: 'OPAQUE', calls: callsOf(statement.node), refusal }
+    return { kind: 'OPAQUE', calls: callsOf(statement.node), refusal, ...reading }
   }
 }
 

@@ -14,6 +14,7 @@ import {
   refuseOnPool,
   transactionStatus,
   type Handled,
+  type OnRead,
   type PgClient,
   type PgQuery,
   type PgResult,
@@ -31,11 +32,12 @@ import {
   isNoWait,
   PostgresTransaction,
   rollBack,
+  runChange,
   runStatementAsBranch,
 } from './local-branch.ts'
 import { failByConflict } from '../retry-on-lock-conflict.ts'
 import { loadOutsideWrite } from './load-outside-write.ts'
-import { refuseCursor, resolvePass } from './pass-plan.ts'
+import { beginRead, refuseCursor, resolvePass } from './pass-plan.ts'
 import {
   isChangePlan,
   isTransactionPlan,
@@ -46,6 +48,7 @@ import {
   type Plan,
   type SinglePlan,
 } from './plan.ts'
+import type { Change } from './record/change.ts'
 import { wasRolledBack } from './record/refusals.ts'
 
 export interface HandleOptions {
@@ -56,6 +59,7 @@ export interface HandleOptions {
   readonly isPooled?: boolean
   /** The statement's plan, if the caller already has it. */
   readonly plan?: Plan
+  readonly onRead?: OnRead
 }
 
 export class AtClient {
@@ -116,7 +120,7 @@ export class AtClient {
   async handle(
     query: PgQuery,
     xid: string | undefined,
-    { isPooled = false, plan: knownPlan }: HandleOptions = {},
+    { isPooled = false, plan: knownPlan, onRead }: HandleOptions = {},
   ): Promise<Handled> {
     if (xid === undefined && this.#local === undefined) return undefined
     let plan = knownPlan ?? (await this.planOf(query.text, xid))
@@ -126,6 +130,7 @@ export class AtClient {
     }
     if (plan.kind === 'PASS') plan = await this.#resolvePass(plan, xid)
     if (plan.kind === 'PASS' || (plan.kind === 'MANY' && (await this.#passesWhole(plan, xid)))) {
+      await this.#beginRead(plan, query.values, xid, onRead)
       await this.#session.sendBegin()
       return undefined
     }
@@ -147,7 +152,18 @@ export class AtClient {
     if (plan === undefined || plan.kind !== 'PASS') throw refuseCursor()
     if ((await this.#resolvePass({ ...plan, isStreamed: true }, xid)).kind !== 'PASS')
       throw refuseCursor()
+    await this.#beginRead(plan, undefined, xid)
     await this.#session.sendBegin()
+  }
+
+  #beginRead(
+    plan: Plan,
+    values: PgQuery['values'],
+    xid: string | undefined,
+    onRead?: OnRead,
+  ): Promise<void> {
+    const statement = { plan, values, xid, local: this.#local?.reads }
+    return beginRead(this.#environment, this.#session, statement, onRead)
   }
 
   /**
@@ -228,6 +244,7 @@ export class AtClient {
   async #runPlanned(plan: SinglePlan, query: PgQuery, xid: string | undefined): Promise<PgResult> {
     const local = this.#local
     if (plan.kind === 'ROLLBACK') {
+      local?.noteRolledBack()
       this.#local = undefined
       return this.#session.query(query)
     }
@@ -257,8 +274,9 @@ export class AtClient {
     }
     if (plan.kind !== 'BEGIN') return this.#session.query(query)
     await this.#checkNoOpenTransaction(xid)
+    const beganMs = this.#environment.clock.monotonic()
     const result = await this.#session.begin(query)
-    this.#local = new PostgresTransaction(xid)
+    this.#local = new PostgresTransaction(xid, beganMs)
     this.conflict = undefined
     this.failure = undefined
     return result
@@ -336,6 +354,7 @@ export class AtClient {
     const results: PgResult[] = []
     for (const { text, plan: one } of plan.statements) {
       const resolved = one.kind === 'PASS' ? await this.#resolvePass(one, xid) : one
+      if (resolved.kind === 'PASS') await this.#beginRead(resolved, undefined, xid)
       results.push(await this.#runPlanned(resolved, { ...query, text }, xid))
     }
     // For several statements the driver returns an array, although its type does not declare that.
@@ -349,7 +368,7 @@ export class AtClient {
     send?: () => Promise<void>,
   ): Promise<PgResult> {
     const environment = this.#environment
-    let change
+    let change: () => Promise<Change>
     try {
       const { prepareChange } = await loadEngine()
       const [client, earlierRecords] = [this.#session, local.statements]
@@ -360,7 +379,7 @@ export class AtClient {
       throw error
     }
     return this.#failOnError(local, async () => {
-      const done = await change()
+      const done = await runChange(environment, this.#session, local, { plan, query }, change)
       // The driver also reports the errors of internal statements that a savepoint has undone.
       local.failure = undefined
       const { result, locked } = done
@@ -377,14 +396,12 @@ export class AtClient {
     if (local.failure !== undefined) {
       this.conflict = local.conflict
       this.failure = local.failure
+      local.noteRolledBack()
       return this.#session.query({ text: 'ROLLBACK' })
     }
     const { lockWaitWithRowLocksMs } = this.#environment.limits
-    const outcome = await commitLocal(
-      this.#environment,
-      this.#session,
-      local,
-      lockWaitWithRowLocksMs,
+    const outcome = await local.end(() =>
+      commitLocal(this.#environment, this.#session, local, lockWaitWithRowLocksMs),
     )
     if ('result' in outcome) return outcome.result
     this.conflict = outcome.conflict
@@ -406,6 +423,7 @@ export class AtClient {
   /** Rolls back the open transaction after `error`; the caller still receives `error`. */
   async rollBack(error: unknown): Promise<void> {
     if (this.#local === undefined) return
+    this.#local.noteRolledBack()
     this.#local = undefined
     await rollBack(this.#session, error)
   }

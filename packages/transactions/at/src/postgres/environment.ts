@@ -2,6 +2,7 @@
 import type { Connection, SqlMode } from '@settee/drivers/internal/postgres'
 import type { BranchEnvironment } from '../branch.ts'
 import type { OutsideLocks } from '../outside-locks.ts'
+import type { ReadTracker } from '../reads/read-tracker.ts'
 import type { BranchKey } from '../undo/undo-log.ts'
 import type { TableCache } from './catalog/table-cache.ts'
 import type { Plan } from './plan.ts'
@@ -10,6 +11,7 @@ import type { UndoTable } from './undo-table.ts'
 
 export interface AtEnvironment extends BranchEnvironment, Omit<SqlMode, 'watch' | 'outsideWrites'> {
   readonly tables: TableCache
+  readonly reads: ReadTracker<Connection>
   readonly roles: Roles
   readonly outsideLocks: OutsideLocks<Connection>
   readonly undoTable: UndoTable

@@ -1,6 +1,11 @@
 /** How PostgreSQL runs and ends the local transaction of a branch (../branch.ts). */
 import type { Outcome } from '@settee/drivers/internal'
-import { sqlState, type PgClient, type PgResult } from '@settee/drivers/internal/postgres'
+import {
+  sqlState,
+  type Connection,
+  type PgClient,
+  type PgResult,
+} from '@settee/drivers/internal/postgres'
 import { messageOf } from '@settee/kit/internal'
 import { waitForGlobalLocks, changesOf, commitBranch, type LocalCompletion } from '../branch.ts'
 import { LocalTransaction } from '../local-transaction.ts'
@@ -40,19 +45,20 @@ export async function runStatementAsBranch(
   isRepeated = false,
 ): Promise<Outcome<PgResult>> {
   const { query, send } = work
-  const local = new PostgresTransaction(work.xid)
+  const local = new PostgresTransaction(work.xid, environment.clock.monotonic())
   const { prepareChange } = await loadEngine()
   const change = await prepareChange({ environment, client, query, send }, work.plan)
   client.beginWithNext()
   let result: PgResult
   try {
-    const changeResult = await change()
+    const changeResult = await runChange(environment, client, local, work, change)
     result = changeResult.result
     local.addChange(changeResult)
     const conflict = await waitForGlobalLocks(environment, work.xid, changeResult.locked, 0)
     if (conflict !== undefined) {
       if (isNoWait(work.plan)) throw conflict.error
       await client.query({ text: 'ROLLBACK' })
+      local.reads.noteConflict(conflict)
       return { conflict }
     }
   } catch (error) {
@@ -62,7 +68,39 @@ export async function runStatementAsBranch(
     return runStatementAsBranch(environment, client, work, true)
   }
   const outcome = await commitLocal(environment, client, local, 0)
-  return 'conflict' in outcome ? outcome : { result }
+  if ('result' in outcome) return { result }
+  local.reads.noteConflict(outcome.conflict)
+  return outcome
+}
+
+/** A connection that is running a statement. Only what is cached can be looked up on it. */
+const busyConnection: Connection = { query: () => Promise.reject(new Error('it is busy')) }
+
+/** Runs a prepared change, and tracks what it waits for and what it reads. */
+export async function runChange(
+  { reads, readStamp, blockedStatements }: AtEnvironment,
+  client: Connection,
+  { xid, reads: local }: PostgresTransaction,
+  { plan, query: { values } }: Pick<BranchWork, 'plan' | 'query'>,
+  change: () => Promise<Change>,
+): Promise<Change> {
+  const statement = { xid, plan, values, local, readStamp }
+  const stopWatching = blockedStatements.watch(xid, () =>
+    reads.findTargets(busyConnection, statement),
+  )
+  try {
+    const done = await change().finally(stopWatching)
+    const hasFoundRows = done.undo.length > 0 || done.locked.some(({ rows }) => rows.length > 0)
+    await reads.noteChange(client, statement, hasFoundRows)
+    return done
+  } catch (error) {
+    // The application may conclude from a violated constraint that a row exists.
+    if (sqlState(error)?.startsWith('23'))
+      await reads
+        .noteChange(busyConnection, { ...statement, readStamp: undefined }, false)
+        ?.catch(() => {})
+    throw error
+  }
 }
 
 /** Whether the statement has NOWAIT. */

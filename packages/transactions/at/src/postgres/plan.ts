@@ -1,6 +1,7 @@
 /** What to do with a statement inside a global transaction. */
 import { quoteIdentifier, type TransactionPlan } from '@settee/drivers/internal/postgres'
 import type { RangeVar } from '@settee/sql/internal/postgres'
+import type { Source } from '../reads/statement-reads.ts'
 import type { FunctionCall } from './function-calls.ts'
 
 export type Plan = SinglePlan | ManyPlan
@@ -8,8 +9,13 @@ export type Plan = SinglePlan | ManyPlan
 /** What to do with one statement. */
 export type SinglePlan = ChangePlan | TransactionPlan | PassPlan
 
+interface Reading {
+  /** The tables that it names; absent if there are none. */
+  readonly sources?: readonly Source[] | undefined
+}
+
 /** A statement that runs unchanged. It changes no rows, unless a function that it calls does. */
-export interface PassPlan {
+export interface PassPlan extends Reading {
   readonly kind: 'PASS'
   readonly calls: readonly FunctionCall[]
   /** True if its query runs while the rows are fetched, where AT mode cannot watch it. */
@@ -19,7 +25,7 @@ export interface PassPlan {
 }
 
 /** A statement that runs unchanged and may write. Only capture triggers can record its rows. */
-export interface OpaquePlan {
+export interface OpaquePlan extends Reading {
   readonly kind: 'OPAQUE'
   readonly calls: readonly FunctionCall[]
   /** Creates the error for a database without them. If it is absent, only a write is an error. */
@@ -75,7 +81,7 @@ interface Preparable {
 }
 
 /** A statement that changes one table, spliced so that it returns the image too. */
-export interface WritePlan extends Target, HasFallback, Preparable {
+export interface WritePlan extends Target, HasFallback, Preparable, Reading {
   readonly kind: 'WRITE'
   readonly calls: readonly FunctionCall[]
   readonly text: string
@@ -113,7 +119,7 @@ export interface BeforeImagePlan {
 }
 
 /** A statement with WITH clauses that write. */
-export interface WithPlan extends HasFallback {
+export interface WithPlan extends HasFallback, Reading {
   readonly kind: 'WITH'
   readonly calls: readonly FunctionCall[]
   /** In the order of the SQL text. The main statement is last, if it writes. */
@@ -128,7 +134,7 @@ export interface WithPlan extends HasFallback {
   buildText(columns: readonly (readonly string[])[]): string
 }
 
-export interface LockPlan extends Preparable {
+export interface LockPlan extends Preparable, Reading {
   readonly kind: 'LOCK'
   readonly relations: readonly Relation[]
   readonly calls: readonly FunctionCall[]

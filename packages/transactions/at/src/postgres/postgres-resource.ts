@@ -49,6 +49,7 @@ import {
   atOption,
   branchEnvironmentOf,
   createAtResource,
+  createReadTracker,
   preparedStatementsOf,
   rollbackLockTimeoutOf,
   tableTtlOf,
@@ -64,6 +65,7 @@ import { TableCache } from './catalog/table-cache.ts'
 import type { AtEnvironment } from './environment.ts'
 import { passesOnPool } from './pass-plan.ts'
 import { createPlanner } from './planner.ts'
+import { createReadCatalog } from './read-catalog.ts'
 import { Roles } from './roles.ts'
 import { createUndoDialect } from './undo-dialect.ts'
 import { createUndoSource } from './undo-source.ts'
@@ -222,24 +224,22 @@ function openResource(
     'postgresql',
     outsideWrites,
   )
-  const { clock } = baseEnvironment
+  const { clock, limits } = baseEnvironment
   const maxPlanBytes = atOption('maxPlanBytes', options.maxPlanBytes, 32 * 2 ** 20, sizeRange)
+  const lockTimeoutMs = rollbackLockTimeoutOf(options)
+  const onPool = createPoolRunner(pool, lockTimeoutMs)
   const anyConnection: Connection = { query: (query) => onPool((client) => client.query(query)) }
   const identity = createPostgresIdentity(anyConnection, clock, (client) => undoTable.find(client))
   const tables = new TableCache({ ttlMs, maxTables: 10_000, undoLogTable, undoTable, clock })
   baseEnvironment.outsideWrites.schemaListeners.add(() => tables.clear())
   let isClosed = false
   const ownConnection = (): Connection | undefined => (isClosed ? undefined : anyConnection)
-  const undoSource = createUndoSource({
-    ...baseEnvironment.limits,
-    tables,
-    undoTable,
-    ownConnection,
-  })
+  const undoSource = createUndoSource({ ...limits, tables, undoTable, ownConnection })
   const environment: AtEnvironment = {
     ...baseEnvironment,
     tables,
     outsideLocks: new OutsideLocks(baseEnvironment, undoSource),
+    reads: createReadTracker(options, baseEnvironment, createReadCatalog(tables)),
     roles: new Roles(undoTable, clock, ttlMs),
     undoTable,
     openClient(session) {
@@ -247,22 +247,16 @@ function openResource(
       const readStamp = () => identity.stampOf(session, session.socketKey ?? session)
       return new AtClient({ ...environment, readStamp }, session)
     },
-    passesOnPool: (connection, text) => passesOnPool(environment, connection, text),
+    passesOnPool(connection, query, onRead) {
+      const readStamp = () => identity.stampOf(connection, connection)
+      return passesOnPool({ ...environment, readStamp }, connection, query, onRead)
+    },
     retryOnConflict: (xid, attempt) => retryOnConflict(environment, xid, attempt),
     fence: (branch) => dialect.inTransaction((work) => work.insertRollbackMarker(branch)),
     planOf: createPlanner(maxPlanBytes),
   }
-  const lockTimeoutMs = rollbackLockTimeoutOf(options)
+  environment.outsideLocks.readStamp = (connection) => identity.stampOf(connection, {})
   const dialect = createUndoDialect(environment, pool, lockTimeoutMs)
-  /**
-   * Tries the work directly, in a single round trip. If it fails, for example because of the
-   * session's settings, runs it again in a transaction with fixed settings.
-   */
-  const onPool = <Result>(work: (client: Connection) => Promise<Result>): Promise<Result> =>
-    work(pool).catch((error: unknown) => {
-      if (isSetteeError(error, 'SETTEE_TX_DATABASE_UNAVAILABLE')) throw error
-      return inOwnTransaction(pool, lockTimeoutMs, work)
-    })
   const end = (): Promise<void> => {
     isClosed = true
     options.onClose?.()
@@ -283,10 +277,21 @@ function openResource(
   return { environment, resource }
 }
 
-function undoRowsOf(
-  undoTable: UndoTable,
-  onPool: <Result>(work: (client: Connection) => Promise<Result>) => Promise<Result>,
-): UndoRows {
+type PoolRunner = <Result>(work: (client: Connection) => Promise<Result>) => Promise<Result>
+
+/**
+ * The runner tries the work directly, in a single round trip. If it fails, for example because of the
+ * session's settings, it runs the work again in a transaction with fixed settings.
+ */
+function createPoolRunner(pool: PgPool, lockTimeoutMs: number): PoolRunner {
+  return (work) =>
+    work(pool).catch((error: unknown) => {
+      if (isSetteeError(error, 'SETTEE_TX_DATABASE_UNAVAILABLE')) throw error
+      return inOwnTransaction(pool, lockTimeoutMs, work)
+    })
+}
+
+function undoRowsOf(undoTable: UndoTable, onPool: PoolRunner): UndoRows {
   return {
     delete: (branches) => onPool((client) => undoTable.delete(client, branches)),
     deleteOld: (saveDays, limit) =>

@@ -22,6 +22,9 @@ export interface Analysis {
   readonly effect: Effect
   /** Tables and views of the main database that the statement may write, directly or indirectly. */
   readonly writtenTables: ReadonlySet<string>
+  readonly readTables: ReadonlySet<string>
+  /** Those of `readTables` that a view, a trigger or a WITH query reads. */
+  readonly indirectTables: ReadonlySet<string>
   /** Whether the statement would return the same result on another connection. */
   readonly isPortable: boolean
   /**
@@ -36,6 +39,7 @@ type AuthorizerCallback = (
   first: string | null,
   second: string | null,
   database: string | null,
+  via?: string | null,
 ) => number
 
 /** Pragmas that only describe the schema, with any argument. */
@@ -61,6 +65,8 @@ const connectionFunctions = new Set(['last_insert_rowid', 'changes', 'total_chan
 export class StatementAnalyzer {
   readonly #isTracked: boolean
   readonly #writtenTables = new Set<string>()
+  readonly #readTables = new Set<string>()
+  readonly #indirectTables = new Set<string>()
   #effect: Effect | undefined
   #isPortable = true
   #refusal: string | undefined
@@ -71,7 +77,9 @@ export class StatementAnalyzer {
   }
 
   /** The authorizer while the statement is compiled. */
-  readonly authorize: AuthorizerCallback = (action, first, second, database) => {
+  readonly authorize: AuthorizerCallback = (action, first, second, database, via) => {
+    if (action === constants.SQLITE_READ) this.#readTables.add(first!)
+    if (action === constants.SQLITE_READ && via) this.#indirectTables.add(first!)
     const refusal = this.#record(action, first, second, database)
     if (!this.#isTracked) return constants.SQLITE_OK
     if (refusal !== undefined) {
@@ -90,6 +98,8 @@ export class StatementAnalyzer {
     return {
       effect,
       writtenTables: this.#writtenTables,
+      readTables: this.#readTables,
+      indirectTables: this.#indirectTables,
       isPortable: this.#isPortable,
       refusal: this.#refusal ?? refusal,
     }

@@ -20,16 +20,18 @@ import { lockKeysOf, type LockableRecords } from '../lock-keys.ts'
 import type { OutsideLocks } from '../outside-locks.ts'
 import { checkForeignKeys, refuseReference, foreignKeyLocksOf } from '../outside-tables.ts'
 import { isSetteeTable, tablesNamedIn } from '../outside-writes.ts'
+import { LocalReads } from '../reads/local-reads.ts'
+import { SideEffects } from '../side-effects.ts'
 import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
 import { findConstraintLocks, hasUnrecordedReferences, parentsOf } from './changed-keys.ts'
 import { decodeChangeset, type TableChanges } from './changeset.ts'
 import type { Connection } from './connection.ts'
 import type { CompiledStatement, QueryResult } from './statement-cache.ts'
 import { quoteName, readForeignKeys, readTableSchema, type TableSchema } from './table-schema.ts'
+import { runTracked, type ReadPorts } from './tracked-reads.ts'
 import { buildUndoStatements, lockedRows } from './undo-images.ts'
 
-export interface TransactionPorts extends BranchEnvironment {
-  readonly connection: Connection
+export interface TransactionPorts extends BranchEnvironment, ReadPorts {
   readonly outsideLocks: OutsideLocks<Connection>
 }
 
@@ -46,6 +48,11 @@ export class LocalTransaction {
   readonly #ports: TransactionPorts
   readonly #session: Session | undefined
   readonly #nullableTables = new Map<string, TableSchema>()
+  readonly #reads: LocalReads
+  readonly #sideEffects = new SideEffects()
+  /** The lock keys of its changes, which are known only at the commit. */
+  #lockKeys = ''
+  #hasWritten = false
   #endError: Error | undefined
   #conflict: Conflict | undefined
   #hasChangedSchema = false
@@ -66,6 +73,10 @@ export class LocalTransaction {
   private constructor(ports: TransactionPorts, xid: string | undefined) {
     this.#ports = ports
     this.xid = xid
+    this.#reads = new LocalReads(ports.clock.monotonic(), () => ({
+      lockKeys: this.#lockKeys,
+      nextIndex: 0,
+    }))
     if (xid !== undefined || ports.outsideWrites.isChecked)
       this.#session = ports.connection.database.createSession()
   }
@@ -76,8 +87,20 @@ export class LocalTransaction {
   }
 
   /** Runs one query, insert, update, delete or savepoint command. */
-  run(statement: CompiledStatement, values: readonly unknown[]): QueryResult {
+  run(
+    statement: CompiledStatement,
+    values: readonly unknown[],
+  ): QueryResult | Promise<QueryResult> {
+    const { xid } = this
+    const run = (): QueryResult => this.#run(statement, values)
+    return xid === undefined
+      ? run()
+      : runTracked(this.#ports, { xid, statement, values, local: this.#reads }, run)
+  }
+
+  #run(statement: CompiledStatement, values: readonly unknown[]): QueryResult {
     this.#checkOpen()
+    this.#hasWritten ||= statement.effect === 'write'
     if (this.xid !== undefined) this.#checkUndoable(statement)
     else for (const name of statement.writtenTables) this.#writtenTables.add(name)
     if (statement.effect !== 'other') return statement.run(values)
@@ -105,6 +128,7 @@ export class LocalTransaction {
   rollback(reason: Error = endedError('was rolled back')): void {
     if (this.#endError !== undefined) return
     this.#endError = reason
+    if (this.#hasWritten) this.#sideEffects.doom(reason)
     this.#session?.[Symbol.dispose]()
     const { connection } = this.#ports
     connection.rollback()
@@ -114,12 +138,17 @@ export class LocalTransaction {
 
   async #commitBranch(xid: string): Promise<void> {
     const { outside, ...changes } = this.#takeChanges(xid)
+    // No rollback can have changed a row since BEGIN, because SQLite has only one writer.
+    this.#lockKeys = changes.lockKeys
+    this.#reads.dropChangedRows()
+    this.#sideEffects.close()
     const conflict = outside && (await this.#checkOutsideChanges(outside))
     const outcome = conflict
       ? { conflict }
       : await commitBranch(this.#ports, changes, this.#createCompletion(), 0)
     if ('result' in outcome) return
     this.#conflict = outcome.conflict
+    this.#reads.noteConflict(outcome.conflict)
     throw failByConflict(this.#ports, outcome.conflict)
   }
 

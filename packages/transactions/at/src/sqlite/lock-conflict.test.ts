@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { test } from 'node:test'
+import { until } from '@settee/test-support/until'
 import { BranchStatus } from '@settee/tx/internal/resource'
 import { openTestDatabase, type TestDatabase } from '../../test/support/sqlite/database.ts'
 
@@ -9,11 +9,9 @@ const schema = `CREATE TABLE stock (id INTEGER PRIMARY KEY, n INT CHECK (n >= 0)
 
 const take = `UPDATE stock SET n = n - $1 WHERE id = 1 RETURNING n`
 
-/** Resolves when a caller has found the rows locked and checks again. */
-function nextLockQuery({ coordinator }: TestDatabase): Promise<unknown> {
-  const target = new EventTarget()
-  coordinator.onLockQuery = () => target.dispatchEvent(new Event('asked'))
-  return once(target, 'asked')
+/** Resolves when a caller has found the rows locked, and has queued for them. */
+function nextWait({ coordinator }: TestDatabase): Promise<unknown> {
+  return until(() => coordinator.waitingCount > 0)
 }
 
 test('a statement waits for the other transaction, without holding the writer', async (t) => {
@@ -21,7 +19,7 @@ test('a statement waits for the other transaction, without holding the writer', 
   const { coordinator, pool } = opened
   const [first, second] = [coordinator.begin(), coordinator.begin()]
   await coordinator.within(first, () => pool.query(take, [3]))
-  const asked = nextLockQuery(opened)
+  const asked = nextWait(opened)
   const waiting = coordinator.within(second, () => pool.query(take, [4]))
   await asked
   // Others can write meanwhile, and so can the rollback that the waiter waits for.
@@ -38,7 +36,7 @@ test('a transaction function runs again from the start, and sees the result of t
   const [first, second] = [coordinator.begin(), coordinator.begin()]
   await coordinator.within(first, () => pool.query(take, [3]))
   const seen: unknown[] = []
-  const asked = nextLockQuery(opened)
+  const asked = nextWait(opened)
   const waiting = coordinator.within(second, () =>
     pool.transaction(async (client) => {
       const { rows } = await client.query<{ n: number }>('SELECT n FROM stock WHERE id = 1')
@@ -77,7 +75,7 @@ test('the wait for rows has a limit', async (t) => {
   await coordinator.within(first, () => pool.query(take, [3]))
   await assert.rejects(
     coordinator.within(second, () => pool.query(take, [1])),
-    { code: 'SETTEE_TX_LOCK_CONFLICT', message: /stock:1 for more than 60 ms/ },
+    { code: 'SETTEE_TX_LOCK_CONFLICT', message: /stock:1 is held/ },
   )
   assert.equal(database.isTransaction, false)
   assert.deepEqual(await coordinator.rollback(second), [])

@@ -11,18 +11,11 @@
  * the statement, or the whole function of {@link SqlitePool.transaction}, again. It does the
  * same outside of global transactions.
  */
-import {
-  trackStatement,
-  watchStatement,
-  type Conflict,
-  type Outcome,
-} from '@settee/drivers/internal'
-import { backoffMs, currentContext } from '@settee/kit/internal'
+import { runAsPart, trackStatement, watchStatement, type Outcome } from '@settee/drivers/internal'
 import { branchXid } from '@settee/tx/internal/resource'
 import { txError } from '@settee/tx/internal/resource'
 import { retryOnConflict } from '../global-lock.ts'
-import { describeLockKeys } from '../lock-keys.ts'
-import { checkOpen, pause } from './connection.ts'
+import { checkOpen } from './connection.ts'
 import type { LocalTransaction } from './local-transaction.ts'
 import {
   acquireWriter,
@@ -33,7 +26,8 @@ import {
 } from './open-transaction.ts'
 import { createPoolClient, type SqliteClient, type SqliteQueries } from './sqlite-client.ts'
 import type { CompiledStatement, QueryResult } from './statement-cache.ts'
-import { watchLockWait, type Watched } from '../watch.ts'
+import { runTracked } from './tracked-reads.ts'
+import type { Watched } from '../watch.ts'
 
 /** A SQLite database in AT mode, with the interface of a `pg` pool. */
 export interface SqlitePool extends SqliteQueries {
@@ -57,8 +51,12 @@ export function createSqlitePool(ports: PoolPorts, end: () => Promise<void>): Sq
     const xid = branchXid()
     const statement = connection.statements.compile(text, xid !== undefined)
     switch (statement.effect) {
-      case 'read':
-        return reader?.run(statement, values) ?? runUntracked(ports, statement, values)
+      case 'read': {
+        const run = () => reader?.run(statement, values) ?? runUntracked(ports, statement, values)
+        return xid === undefined
+          ? run()
+          : runTracked(ports, { xid, statement, values, local: undefined }, run)
+      }
       case 'write':
         if (xid === undefined && !ports.outsideWrites.isChecked)
           return runUntracked(ports, statement, values)
@@ -157,37 +155,5 @@ async function runWithRetry<Result>(
       opened.close()
     }
   }
-  if (xid === undefined) return retryOnConflict(ports, xid, runOnce)
-  const startMs = ports.clock.monotonic()
-  for (;;) {
-    const outcome = await runOnce()
-    if ('result' in outcome) return outcome.result
-    const { conflict } = outcome
-    await watchLockWait(ports, conflict, () => waitForLocks(ports, xid, conflict, startMs))
-  }
-}
-
-async function waitForLocks(
-  { port, clock, random, resourceId, limits: { lockWaitMs } }: PoolPorts,
-  xid: string,
-  { lockKeys, error }: Conflict,
-  startMs: number,
-): Promise<void> {
-  const deadlineMs = Math.min(startMs + lockWaitMs, currentContext().deadlineMs ?? Infinity)
-  for (let failures = 1; ; failures++) {
-    const remainingMs = deadlineMs - clock.monotonic()
-    if (remainingMs <= 0) throw lockTimeoutError(lockKeys, lockWaitMs, error)
-    const delayMs = backoffMs(failures, { minMs: 5, maxMs: 100 }, random)
-    await pause(Math.min(delayMs, remainingMs), clock)
-    if (await port.isLockable(xid, resourceId, lockKeys)) return
-  }
-}
-
-function lockTimeoutError(lockKeys: string, lockWaitMs: number, cause: unknown): Error {
-  return txError(
-    'SETTEE_TX_LOCK_CONFLICT',
-    `another global transaction has held one of the rows ${describeLockKeys(lockKeys)} for more than ` +
-      `${lockWaitMs} ms or past the deadline; run the global transaction again`,
-    { cause },
-  )
+  return retryOnConflict(ports, xid, () => runAsPart(runOnce))
 }

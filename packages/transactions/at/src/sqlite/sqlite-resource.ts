@@ -16,7 +16,7 @@ import { BranchStatus, BranchType } from '@settee/tx/internal/resource'
 import type { DatabaseResource, Resource } from '@settee/tx/internal/resource'
 import type { BranchEnvironment } from '../branch.ts'
 import { OutsideLocks } from '../outside-locks.ts'
-import { atOption, branchEnvironmentOf, type AtOptions } from '../resource.ts'
+import { atOption, branchEnvironmentOf, createReadTracker, type AtOptions } from '../resource.ts'
 import { describeChanges, sendDirtyReport, type DirtyReport } from '../dirty-report.ts'
 import { createUndoDeletion, maxDeletionBatch, type UndoDeletion } from '../undo-deletion.ts'
 import { checkOpen, type Connection, openConnection } from './connection.ts'
@@ -24,6 +24,7 @@ import { createSqliteIdentity } from './identity.ts'
 import { openReadConnection } from './read-connection.ts'
 import { createSqlitePool, type SqlitePool } from './sqlite-pool.ts'
 import { readLog, undoBranch } from './undo.ts'
+import { sqliteReadCatalog } from './tracked-reads.ts'
 import { deleteOldUndoLogs, deleteUndoLogs } from './undo-deletion.ts'
 import { createUndoSource } from './undo-source.ts'
 import { createWriterQueue, type WriterQueue } from './writer-queue.ts'
@@ -93,6 +94,7 @@ export function createSqliteResource(options: SqliteResourceOptions): {
   const identity = createSqliteIdentity(connection, clock)
   const ports = {
     ...environment,
+    reads: createReadTracker(options, environment, sqliteReadCatalog),
     readStamp: identity && (() => identity.stampOf(connection, connection)),
     outsideLocks: new OutsideLocks(environment, createUndoSource(environment.limits.maxUndoLength)),
     connection,
@@ -100,6 +102,7 @@ export function createSqliteResource(options: SqliteResourceOptions): {
     queue,
     transactionMs: atOption('transactionMs', options.transactionMs, 30_000, durationRange),
   }
+  ports.outsideLocks.readStamp = ports.readStamp
   const pool = createSqlitePool(ports, async () => {
     await deletion.close()
     await queue.close()

@@ -48,8 +48,7 @@ export function createStatementCache(database: DatabaseSync, limit: number): Sta
   const untrackedStatements = createLruCache<string, CompiledStatement>(limit)
   let analyzer: StatementAnalyzer | undefined
   database.setAuthorizer(
-    (action, first, second, schema) =>
-      analyzer?.authorize(action, first, second, schema) ?? sqlite.constants.SQLITE_OK,
+    (...request) => analyzer?.authorize(...request) ?? sqlite.constants.SQLITE_OK,
   )
 
   function compileUncached(text: string, isTracked: boolean): CompiledStatement {

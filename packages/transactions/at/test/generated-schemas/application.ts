@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { createMemoryJournal } from '@settee/journal/internal'
 import { messageOf, processLogger } from '@settee/kit'
 import { until } from '@settee/test-support/until'
-import { createTx, type Tx } from '@settee/tx'
+import { createTx, runWithXid, type Tx } from '@settee/tx'
 import { createTxServer } from '@settee/tx/internal/server'
 import type { Database, Pool } from './database.ts'
 import { countOrphans } from './dump.ts'
@@ -19,6 +19,8 @@ export interface Application extends AsyncDisposable, Omit<OpenTransactions, 'cl
   readonly warnings: ReadonlySet<string>
   readonly warmUp: WarmUp
   openPool(lockWaitMs: number): Pool
+  /** Runs work whose results are compared with the rows as they are, committed or not. */
+  join<Result>(xid: string, work: () => Promise<Result>): Promise<Result>
   /** Waits for the end of the rollback, which a slow machine reaches only after the response. */
   rollBack(xid: string): Promise<void>
   /** Checks that all transactions end, and leave no lock, undo log or row without a parent. */
@@ -51,7 +53,6 @@ export async function startApplication(database: Database, schema: Schema): Prom
     warmUp: createWarmUp(tx, database.dialect),
     openPool(lockWaitMs) {
       const pool = database.openPool(tx, schema, {
-        respectGlobalLocks: true,
         lockWaitMs,
         lockWaitWithRowLocksMs: Math.min(lockWaitMs, 20),
         onDirty({ error }) {
@@ -62,6 +63,8 @@ export async function startApplication(database: Database, schema: Schema): Prom
       pools.push(pool)
       return pool
     },
+    join: (xid, work) =>
+      runWithXid(xid, () => tx.run({ name: 'step', isolation: 'READ_UNCOMMITTED' }, work)),
     async rollBack(xid) {
       const { status } = await tx.rollback(xid)
       const isOver = (): boolean => status !== 'unfinished' || !state.transactions.has(xid)

@@ -14,6 +14,8 @@ const seedsPerTest = 50
 const events = [
   ['branch: done', 'branch: violation', 'branch: lock conflict', 'race: done'],
   ['outside: done', 'outside: lock conflict'],
+  ['ledger: committed read', 'ledger: refused read', 'ledger: refused caught error'],
+  ['ledger: outside write', 'ledger: repeated local transaction'],
   ['commit of several branches', 'rollback of several branches'],
 ].flat()
 
@@ -39,6 +41,7 @@ const plantedFaults = [
   ['branches without constraint locks', dropConstraintLocks, /^a rollback (?:is stuck|has not)/],
   ['writers that ignore global locks', ignoreLocks, /^a rollback (?:is stuck|has not)/],
   ['a rollback that undoes nothing', keepChanges, /^a rollback has not restored/],
+  ['reads that are not checked', skipReadChecks, /^a commit depends on a rolled-back value/],
 ] as const
 
 /** The seeds of the long tests. `.ci/run seeds` repeats these tests with fresh seeds. */
@@ -96,4 +99,8 @@ function ignoreLocks({ tx }: Application): void {
 
 function keepChanges({ tx, commit }: Application): void {
   tx.rollback = (xid) => commit(xid).then(() => ({ xid, status: 'finished' }))
+}
+
+function skipReadChecks({ tx }: Application): void {
+  Object.assign(tx.resources, { readSetOf: () => undefined })
 }

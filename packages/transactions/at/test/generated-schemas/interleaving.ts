@@ -9,7 +9,6 @@
  */
 import assert from 'node:assert/strict'
 import { messageOf } from '@settee/kit'
-import { runWithXid } from '@settee/tx'
 import type { Application } from './application.ts'
 import type { Choices } from './choices.ts'
 import { runLocally, runStatements, type Outcome, type Pool } from './database.ts'
@@ -81,7 +80,9 @@ export class Interleaving {
     const { lockedFirst, warmUp } = this.#application
     const work = (): Promise<Outcome> => runLocally(this.#pool, statements, warmUp)
     const earlierCount = lockedFirst.size
-    const outcome = await (transaction === undefined ? work() : runWithXid(transaction.xid, work))
+    const outcome = await (transaction === undefined
+      ? work()
+      : this.#application.join(transaction.xid, work))
     const difference = await this.#readChanges()
     if (outcome.kind === 'lock conflict') {
       assert.ok(this.#mayWait(writer, statements), `needless wait: ${messageOf(outcome.error)}`)

@@ -4,7 +4,6 @@
  */
 import assert from 'node:assert/strict'
 import { messageOf } from '@settee/kit'
-import { runWithXid } from '@settee/tx'
 import type { Application } from './application.ts'
 import type { Choices } from './choices.ts'
 import { runLocally } from './database.ts'
@@ -42,7 +41,7 @@ export async function runRace(
     }
     if (writer === 'outside') return work()
     const xid = await application.begin(writer)
-    await runWithXid(xid, work)
+    await application.join(xid, work)
     if (undone.includes(writer)) {
       onStep({ writer, action: 'rollback' }, (await tx.rollback(xid)).status)
     } else {

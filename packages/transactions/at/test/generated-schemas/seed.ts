@@ -5,6 +5,7 @@ import { createChoices, type Choices } from './choices.ts'
 import type { Database } from './database.ts'
 import { readDump } from './dump.ts'
 import { generateSteps, Interleaving, type Count, type Step } from './interleaving.ts'
+import { runLedger } from './ledger.ts'
 import { runRace } from './race.ts'
 import { formatSchema } from './schema-sql.ts'
 import { generateSchema, type Schema } from './schema.ts'
@@ -66,6 +67,7 @@ async function runScenario(
     }
     if (!run.hasOpenTransactions) await application.checkEnd()
     if ('pick' in source && seed % 5 === 0) await runRace(application, source, count, onStep)
+    if ('pick' in source) await runLedger(application, source, count, (line) => log.push(line))
     return undefined
   } catch (error) {
     if (log.length < steps.length) onStep(steps.at(-1)!, 'FAILS')

@@ -57,7 +57,7 @@ export async function openBank(open: Open, settings: AtSettings) {
   let onWait = (): void => {}
   port.registerBranch = (branch) => {
     const registering = registerBranch(branch)
-    if (!branch.holdsRowLocks && branch.lockWaitMs > 0) onWait()
+    if (branch.lockWaitMs > 0) onWait()
     return registering
   }
   const opened = await open(tx, { lockWaitMs: 60_000, ...settings })
@@ -122,7 +122,7 @@ export function testOutsideWrites(driver: string, dialect: Dialect, open: Open):
   testLimits(driver, dialect, open)
   testOutage(driver, open)
   testUnknownRows(driver, dialect, open)
-  testRetry(driver, open)
+  testRetry(driver, dialect, open)
 }
 
 function testWaiting(driver: string, dialect: Dialect, open: Open): void {
@@ -305,9 +305,10 @@ function testUnknownRows(driver: string, dialect: Dialect, open: Open): void {
   })
 }
 
-function testRetry(driver: string, open: Open): void {
+function testRetry(driver: string, dialect: Dialect, open: Open): void {
+  const noWaitAtCommit = dialect === 'sqlite' ? {} : { lockWaitWithRowLocksMs: 0 }
   test(`${driver}: a local transaction on a held row runs again, unless it has committed`, async () => {
-    await using bank = await openBank(open, { respectGlobalLocks: false })
+    await using bank = await openBank(open, { respectGlobalLocks: false, ...noWaitAtCommit })
     const { tx, transaction } = bank
     const change = (sql: string) =>
       transaction(async (run) => {
@@ -329,7 +330,7 @@ function testRetry(driver: string, open: Open): void {
     }
     const refused = async (): Promise<void> => {
       await assert.rejects(purchase(() => retryOnLockConflict(twoInOne))(), conflict)
-      await assert.rejects(purchase(() => change(addSeven))(), /wrap .* in retryOnLockConflict/)
+      await assert.rejects(purchase(() => change(addSeven))(), /retryOnConflict of tx.run/)
     }
     await bank.beside(refused, { isHeldToEnd: true })
     assert.equal(runs, 1)

@@ -20,7 +20,9 @@ export interface DriverPool extends Mysql2Pool {
     readonly connectionLimit: number
     readonly maxIdle: number
   }
-  readonly _allConnections: { push(connection: Connection): unknown }
+  readonly _allConnections: Mysql2Pool['_allConnections'] & {
+    push(connection: Connection): unknown
+  }
   readonly _closed: boolean
   end(callback?: (error?: unknown) => void): void
   promise(PromiseClass?: unknown): object

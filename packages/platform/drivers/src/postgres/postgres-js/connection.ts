@@ -9,6 +9,7 @@ import { branchError } from '../../errors.ts'
 import { refuse } from '../../refuse.ts'
 import { inDriver, watchStatement, runForStatement } from '../../watch-statement.ts'
 import type { Handled, SqlClientMode, SqlMode } from '../mode.ts'
+import { observeJsRead } from '../observe-read.ts'
 import { ignoreError, sqlState, type PgResult } from '../pg-driver.ts'
 import { isCopyFromStdin } from '../statements.ts'
 import { deliverResult, errorOf } from './answer.ts'
@@ -64,7 +65,10 @@ export class JsConnection {
     try {
       const { text } = internalQuery
       if (this.#mode.runCopy === undefined || !isCopyFromStdin(text)) {
-        return await this.#mode.handle(internalQuery, xid, options)
+        return await this.#mode.handle(internalQuery, xid, {
+          ...options,
+          onRead: (end) => observeJsRead(query, end),
+        })
       }
       await this.#mode.runCopy(text, xid, () => this.#sendCopy(query, text))
       // The query already has its stream, so the list of results is empty.

@@ -8,9 +8,11 @@ import { branchXid, isMissingAwaitReported } from '@settee/kit/internal'
 import { override, runOutside, trackStatement } from '../../caller-context.ts'
 import { branchError } from '../../errors.ts'
 import { outsideXid } from '../../outside-writes.ts'
+import { enterQueue } from '../../pool-queues.ts'
 import { refuse } from '../../refuse.ts'
 import { runForStatement } from '../../watch-statement.ts'
-import type { SqlMode } from '../mode.ts'
+import type { OnRead, SqlMode } from '../mode.ts'
+import { observeJsRead } from '../observe-read.ts'
 import { ignoreError, type Connection, type PgResult } from '../pg-driver.ts'
 import { isCopyFromStdin } from '../statements.ts'
 import { deliverResult } from './answer.ts'
@@ -44,7 +46,7 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
   async function withLease<Result>(
     work: (connection: JsConnection) => Promise<Result>,
   ): Promise<Result> {
-    const lease = await leaseConnection(sql)
+    const lease = await leaseConnection(sql).finally(enterQueue())
     try {
       return await work(new JsConnection(environment, sql, lease))
     } finally {
@@ -140,8 +142,10 @@ async function runWithMode(
   xid: string,
 ): Promise<PgResult | undefined> {
   if (xid !== outsideXid) {
-    const { text } = toInternalQuery(sql, query)
-    if (!isCopyFromStdin(text) && (await environment.passesOnPool(pool, text))) return undefined
+    const sent = toInternalQuery(sql, query)
+    const onRead: OnRead = (end) => observeJsRead(query, end)
+    if (!isCopyFromStdin(sent.text) && (await environment.passesOnPool(pool, sent, onRead)))
+      return undefined
   }
   // The connection is free for other callers while the query waits for a global lock.
   return environment.retryOnConflict<PgResult | undefined>(xid, () =>

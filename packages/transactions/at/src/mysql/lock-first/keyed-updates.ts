@@ -16,6 +16,7 @@ import {
   type SessionState,
 } from '@settee/drivers/internal/mysql'
 import { lockKeysOf } from '../../lock-keys.ts'
+import { plannedColumnsOf } from '../../reads/changed-columns.ts'
 import { describeStatements } from '../../statement-text.ts'
 import type { BranchKey } from '../../undo/undo-log.ts'
 import { updateTargets } from '../change-rows.ts'
@@ -97,6 +98,10 @@ export class KeyedUpdates {
       plan,
       lockKeys: lockKeysOf([row]),
       statement: describeStatements([{ sqlType: 'UPDATE', tableName: table.name }]),
+      changes: plannedColumnsOf(
+        { sqlType: 'UPDATE', tableName: table.name },
+        plan.columns.map(({ name }) => name),
+      ),
       run: (branch) => this.#write(context, update, branch, { row, version }),
       // A compound statement can be interrupted after its COMMIT.
       isDefiniteFailure: (error) => lockErrors.has(errnoOf(error) ?? 0),

@@ -112,7 +112,7 @@ function pairOf(column?: Node, value?: Node): (readonly [string, Constant])[] {
 /** With another type, such as float8 or bpchar, one constant could equal several keys. */
 const exactCasts = /^(?:int[248]|uuid|text|varchar)$/
 
-function constantOf(node: Node | undefined): Constant | undefined {
+export function constantOf(node: Node | undefined): Constant | undefined {
   if (node === undefined) return undefined
   if ('ParamRef' in node) return { parameter: node.ParamRef.number! }
   if ('TypeCast' in node) {
@@ -124,7 +124,7 @@ function constantOf(node: Node | undefined): Constant | undefined {
   return { literal: ival ? (ival.ival ?? 0) : (fval?.fval ?? sval?.sval) }
 }
 
-function lastNameOf(names: readonly Node[] | undefined): string | undefined {
+export function lastNameOf(names: readonly Node[] | undefined): string | undefined {
   const last = names?.at(-1)
   return last && 'String' in last ? last.String.sval : undefined
 }

@@ -1,4 +1,6 @@
 /** Decides whether a statement can take its global lock first on a table, and reads its key. */
+import type { ChangedColumns } from '@settee/tx/internal/resource'
+import { plannedColumnsOf } from '../../reads/changed-columns.ts'
 import { describeStatements } from '../../statement-text.ts'
 import type { LogShape } from '../../undo/log-template.ts'
 import type { BranchKey } from '../../undo/undo-log.ts'
@@ -6,6 +8,7 @@ import type { Column, Table } from '../catalog/table.ts'
 import type { AtEnvironment } from '../environment.ts'
 import type { Constant, WritePlan } from '../plan.ts'
 import { Precaution, requirementsOf } from '../record/requirements.ts'
+import { keyReaderOf, readKeyPart, type KeyReader } from './key-text.ts'
 import { buildLogTemplate, buildStatement } from './statement.ts'
 import { hasValueSql } from './value-sql.ts'
 
@@ -14,27 +17,10 @@ export interface KeyedStatement {
   readonly templateOf: (branch: BranchKey) => string
   /** Such as `UPDATE account`. */
   readonly description: string
+  readonly changes: ChangedColumns
   /** In the order of the table's columns, as in lock keys. */
   readonly key: readonly { readonly constant: Constant; readonly read: KeyReader }[]
 }
-
-/** Returns a value as the server would print it; undefined if that is not certain. */
-type KeyReader = (text: string) => string | undefined
-
-const readInteger: KeyReader = (text) => (/^(?:0|-?[1-9]\d{0,18})$/.test(text) ? text : undefined)
-/** An entry of an index has at most 2,704 bytes. */
-const readText: KeyReader = (text) => (text.length <= 500 && text.isWellFormed() ? text : undefined)
-const readUuid: KeyReader = (text) =>
-  /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text) ? text.toLowerCase() : undefined
-
-const keyReaders: ReadonlyMap<string, KeyReader> = new Map([
-  ['int2', readInteger],
-  ['int4', readInteger],
-  ['int8', readInteger],
-  ['uuid', readUuid],
-  ['text', readText],
-  ['varchar', readText],
-])
 
 /** Statements with literals are all different, so the cache of each table has a limit. */
 const maxCachedStatements = 100
@@ -68,16 +54,12 @@ export function keyedStatementOf(
           text: buildStatement(environment, parts),
           templateOf: buildLogTemplate(environment, parts),
           description: describeStatements([{ sqlType, tableName: table.name }]),
+          changes: plannedColumnsOf({ sqlType, tableName: table.name }, plan.columns),
           key,
         }
       : undefined
   statements.set(plan, statement)
   return statement
-}
-
-/** Under some collations, different texts are equal. */
-function keyReaderOf({ isPrimaryKey, collateSql, typeName }: Column): KeyReader | undefined {
-  return isPrimaryKey && collateSql === '' ? keyReaders.get(typeName) : undefined
 }
 
 /** Whether the statement writes only its row, and needs only that row's global lock. */
@@ -97,25 +79,14 @@ function isPlain(plan: WritePlan, table: Table): boolean {
   )
 }
 
-/** The oids of no type, int8, int2, int4, text, varchar and uuid. */
-const exactTypes: ReadonlySet<unknown> = new Set([0, 20, 21, 23, 25, 1043, 2950])
-
 /** The statement compares the row with these texts, so it never changes a row that has another key. */
 export function readKey({ key }: KeyedStatement, values: readonly unknown[]): string[] | undefined {
   const texts: string[] = []
   for (const { constant, read } of key) {
-    let value = 'literal' in constant ? constant.literal : values[constant.parameter - 1]
-    // postgres.js wraps each parameter with its type.
-    if (
-      value instanceof Object &&
-      'type' in value &&
-      'value' in value &&
-      exactTypes.has(value.type)
+    const text = readKeyPart(
+      read,
+      'literal' in constant ? constant.literal : values[constant.parameter - 1],
     )
-      value = value.value
-    if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'bigint')
-      return undefined
-    const text = read(String(value))
     if (text === undefined) return undefined
     texts.push(text)
   }

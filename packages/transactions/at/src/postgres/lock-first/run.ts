@@ -22,8 +22,8 @@ import { firstImageName } from './statement.ts'
  * The server locks tables and plans before it runs a statement, so these settings need a statement
  * of their own.
  *
- * - The wait for a table, or for another INSERT of the key, stays well below the default of
- *   `lockWaitWithRowLocksMs`.
+ * - The wait for a table, or for another INSERT of the key, is short, because that one may be waiting for
+ *   the global lock of this statement.
  * - A plan that was made while the undo table was empty would scan it for ever.
  * - The plan does not depend on the parameters, so the first five executions need not plan again.
  * - A policy on the undo table causes an error, instead of hiding later branches.
@@ -74,6 +74,7 @@ export async function runLockFirst(
     plan,
     lockKeys: lockKeyOf(table.name, key),
     statement: statement.description,
+    changes: statement.changes,
     async run(branch) {
       try {
         const change: PgQuery = {

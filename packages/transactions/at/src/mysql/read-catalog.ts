@@ -1,0 +1,66 @@
+/** What the tracking of reads needs to know about a MySQL or MariaDB database. */
+import type { BoundValue, MysqlSession } from '@settee/drivers/internal/mysql'
+import { reportsOnPreviousStatement } from '@settee/drivers/internal/mysql-statements'
+import { anyName, parseLockKeys } from '@settee/tx/internal/resource'
+import { lockKeysOf } from '../lock-keys.ts'
+import type { ReadTable } from '../reads/read-rows.ts'
+import type { ReadCatalog } from '../reads/read-tracker.ts'
+import type { TableName } from '../reads/statement-reads.ts'
+import { imageOf } from './images.ts'
+import { readKeyValue } from './named-keys.ts'
+import type { TableCache } from './table-meta.ts'
+import type { Table } from './table.ts'
+
+export function createReadCatalog(tables: TableCache): ReadCatalog<MysqlSession> {
+  // The login may be unable to describe a table that it can read. The whole table then counts.
+  const load = (session: MysqlSession, { name, schema }: TableName): Promise<Table | undefined> =>
+    tables.byName(session, name, schema).catch(() => undefined)
+  return {
+    scopeOf: async (session) => (await session.state()).database ?? '',
+    async findTable(session, name) {
+      const table = await load(session, name)
+      return table && !isView(table) ? describe(table) : undefined
+    },
+    async findIndirectTables(session, { sources = [], calls }) {
+      for (const source of sources) {
+        const table = await load(session, source)
+        if (table !== undefined && isView(table)) return [anyName]
+      }
+      return (await callsStoredFunction(session, calls)) ? [anyName] : []
+    },
+  }
+}
+
+async function callsStoredFunction(
+  session: MysqlSession,
+  calls: readonly TableName[],
+): Promise<boolean> {
+  const names = calls.map(({ name }) => name).filter((name) => !reportsOnPreviousStatement(name))
+  if (names.length === 0) return false
+  const { rows } = await session.run(
+    "SELECT 1 FROM information_schema.ROUTINES WHERE ROUTINE_TYPE = 'FUNCTION' AND " +
+      `ROUTINE_SCHEMA <> 'sys' AND SQL_DATA_ACCESS <> 'NO SQL' AND ROUTINE_NAME IN (${names.map(() => '?').join(', ')})`,
+    names,
+  )
+  return rows.length > 0
+}
+
+function isView({ definition }: Table): boolean {
+  return definition === ''
+}
+
+function describe(table: Table): ReadTable {
+  const { name, primaryKey, columns } = table
+  const derived = columns.filter((one) => one.isGenerated || one.isOnUpdate)
+  return {
+    name,
+    key: primaryKey.map((one) => ({ name: one.name.toLowerCase(), resultName: one.name })),
+    lockKeysOf(values) {
+      const key = primaryKey.map((column, i) => readKeyValue(column, values[i] as BoundValue))
+      // The server prints such a column with leading zeros.
+      if (key.includes(undefined) || /\bzerofill\b/i.test(table.definition)) return undefined
+      return parseLockKeys(lockKeysOf([imageOf(table, primaryKey, [key.map(String)])]))[0]?.keys
+    },
+    isDerived: (column) => derived.some((one) => one.name.toLowerCase() === column),
+  }
+}

@@ -1,0 +1,25 @@
+/**
+ * What the application does in the global transaction while one of its local transactions is open:
+ * calls, messages, jobs and other branches. A local rollback does not undo them, and an application
+ * or framework that runs the local transaction again would repeat them.
+ */
+import { currentPart } from '@settee/kit/internal'
+
+export class SideEffects {
+  readonly #part = currentPart()
+  readonly #countAtBegin = this.#part?.writeCount ?? 0
+  #exist: boolean | undefined
+
+  /** Call it before the local transaction registers its own branch. */
+  close(): void {
+    this.#exist ??= (this.#part?.writeCount ?? 0) > this.#countAtBegin
+  }
+
+  /** Call it after the local rollback. If there are side effects, the transaction cannot commit. */
+  doom(cause: unknown = 'it was ended with ROLLBACK'): void {
+    this.close()
+    if (!this.#exist) return
+    const reason = 'a local transaction was rolled back after a call or write that it does not undo'
+    this.#part!.scope.doom(reason, cause)
+  }
+}

@@ -1,0 +1,100 @@
+/** How an ORM's own local transaction waits for a global lock, on every driver of a server. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { retryOnLockConflict } from '@settee/at/sqlite'
+import { conflict, elsewhere, openBank } from './bank.ts'
+
+const take = 'UPDATE account SET money = money - 1 WHERE id = 1'
+const buy = (bank, sql = take) =>
+  elsewhere(() => bank.tx.run({ name: 'buy' }, () => bank.transaction((query) => query(sql))))
+
+/** @param opensExtraConnections whether the pool can exceed its limit for the holder. */
+export function testWaits(driver, open, opensExtraConnections) {
+  test(`${driver}: a local transaction waits for the holder, whatever else that one does`, async () => {
+    await using bank = await openBank(open)
+    for (const sql of [take, 'SELECT * FROM account WHERE id = 1 FOR UPDATE']) {
+      await bank.reset()
+      const holder = await bank.hold(take)
+      const buying = buy(bank, sql)
+      await bank.untilLockWaiters(1)
+      await holder.commit(async () => {
+        // The wait must outlast several checks for blocked statements.
+        await sleep(250)
+        await bank.query('UPDATE account SET money = 0 WHERE id = 2')
+      })
+      await buying
+      assert.deepEqual(await bank.money(), [sql === take ? 98 : 99, 0, 100])
+    }
+  })
+
+  test(`${driver}: a waiter gives way when the holder needs its row`, async () => {
+    await using bank = await openBank(open)
+    for (const end of ['commit', 'rollBack']) {
+      await bank.reset()
+      const holder = await bank.hold(take)
+      const why = end === 'commit' ? /the holder waits for a row/ : /rolling back/
+      const refused = assert.rejects(buy(bank), { ...conflict, message: why })
+      await bank.untilLockWaiters(1)
+      await holder[end](() => bank.query(take))
+      await refused
+      assert.deepEqual(await bank.money(), [end === 'commit' ? 98 : 100, 100, 100])
+    }
+  })
+
+  test(`${driver}: buyers that occupy the whole pool do not block the holder`, async () => {
+    await using bank = await openBank(open)
+    await bank.reset()
+    const options = { name: 'buy', retryOnConflict: !opensExtraConnections }
+    const buyer = (id) =>
+      bank.tx.run(options, async () => {
+        await bank.transaction((query) => query(take))
+        await bank.query('INSERT INTO entry VALUES ($1, 1, 1)', [10 + id])
+      })
+    const count = opensExtraConnections ? 20 : 5
+    await Promise.all(Array.from({ length: count }, (_, id) => elsewhere(() => buyer(id))))
+    assert.deepEqual(await bank.money(), [100 - count, 100, 100])
+  })
+}
+
+export function testRepetitions(driver, open) {
+  test(`${driver}: a local transaction that runs again never commits the calls of both runs`, async () => {
+    await using bank = await openBank(open)
+    const payAndTake = () =>
+      bank.transaction(async (query) => {
+        await bank.query('UPDATE account SET money = money - 10 WHERE id = 2')
+        await query(take)
+      })
+    const repeaters = {
+      retryOnLockConflict: () => retryOnLockConflict(payAndTake),
+      'a loop of the application': () => payAndTake().catch(payAndTake),
+    }
+    for (const [name, repeat] of Object.entries(repeaters)) {
+      await bank.reset()
+      const holder = await bank.hold(take)
+      const refused = assert.rejects(bank.tx.run({ name: 'checkout' }, repeat), {
+        code: /^SETTEE_TX_(?:LOCK_CONFLICT|ROLLED_BACK)$/,
+      })
+      await bank.untilLockWaiters(1)
+      await holder.rollBack()
+      await refused
+      assert.deepEqual(await bank.money(), [100, 100, 100], name)
+    }
+  })
+
+  test(`${driver}: a local transaction that runs again forgets what it has read before`, async () => {
+    await using bank = await openBank(open)
+    await bank.reset()
+    const holder = await bank.hold('UPDATE account SET money = 1000 WHERE id = 1')
+    const halve = () =>
+      bank.transaction(async (query) => {
+        const [{ money }] = await query('SELECT money FROM account WHERE id = 1')
+        await query('UPDATE account SET money = $1 WHERE id = 1', [money / 2])
+      })
+    const halving = bank.tx.run({ name: 'halve' }, () => retryOnLockConflict(halve))
+    await bank.untilLockWaiters(1)
+    await holder.rollBack()
+    await halving
+    assert.deepEqual(await bank.money(), [50, 100, 100])
+  })
+}
