@@ -179,12 +179,10 @@ test('erased data is gone from memory and from the files, also after a replay', 
     createTx({ applicationId: 'shop', address: listenerAddressOf(first, 'tx') }),
     (one) => one.close(),
   )
-  await tx.run({ name: 'open' }, async () =>
-    assert.match(
-      (await post(`/tx/transactions/${tx.currentXid()}`)).text,
-      /SETTEE_TX_ERASE_REFUSED/,
-    ),
-  )
+  await tx.run({ name: 'open' }, async () => {
+    const path = `/tx/transactions/${tx.currentXid()}`
+    assert.match((await tx.outside(() => post(path))).text, /SETTEE_TX_ERASE_REFUSED/)
+  })
   const before = await call<SagaDetail>(first, 'GET /saga/sagas/refund/order-2')
   assert.match(await readArchiveTexts(dir, 'saga'), /no such amount/)
   for (const path of [

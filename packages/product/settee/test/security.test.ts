@@ -206,9 +206,10 @@ for (const [index, name] of ['leader', 'follower'].entries()) {
       .start({ argv: flagsOf({ ...service, url, token, 'log.level': 'error' }) })
     t.after(() => app.stop())
     const long = 'x'.repeat(500_000)
+    const { send } = producer(app.context)
     const work = async () => {
       assert.ok((await client(app.context, echo, { prefersLocal: false }).say(long)) === long)
-      await producer(app.context).send(news, 'message')
+      await send(news, 'message')
       await jobs(app.context).enqueue(chore, 'run')
     }
     // On a stalled machine the first connections may be established too late.

@@ -37,7 +37,7 @@ function openAccounts(ctx: AppContext) {
   accounts = atMode?.at(transactions(ctx), new pg.Pool({ connectionString: accountsUrl }))
   accounts?.on('error', () => {})
   // A successor must be able to finish the branches of messages.
-  if (accounts !== undefined) producer(ctx)
+  producer(ctx)
   return {}
 }
 
