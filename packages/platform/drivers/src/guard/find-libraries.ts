@@ -34,7 +34,6 @@ export class LibraryFinder {
   readonly #loading = new Map<string, LibraryFile>()
   /** The paths of `loadsAfter` that have not been loaded. */
   readonly #awaitedPaths: Set<string>
-  #isScanning = false
 
   constructor(files: readonly LibraryFile[]) {
     this.#files = new Map(files.map((file) => [file.path, file]))
@@ -43,28 +42,31 @@ export class LibraryFinder {
       this.#addFoldersAbove(file)
     const paths = [...this.#files.keys(), ...this.#awaitedPaths]
     const names = new Set(paths.map((path) => path.split('/')[0]))
+    // These events may come from a library that is being evaluated. V8 aborts the process if
+    // `require` then evaluates a module that shares a dependency with it.
+    const loadModulesLater = (): void => queueMicrotask(() => this.#loadModules())
     subscribe('tracing:module.require:end', (message) => {
       const { id } = message as { readonly id: string }
-      if (names.has(pathInPackages(id).split('/')[0])) this.scan()
+      if (!names.has(pathInPackages(id).split('/')[0])) return
+      this.#examineCache()
+      loadModulesLater()
     })
     subscribe('tracing:module.import:start', (message) => {
       const { parentURL } = message as { readonly parentURL?: string }
-      if (this.#addFoldersAbove(parentURL)) this.#loadModules()
+      if (this.#addFoldersAbove(parentURL)) loadModulesLater()
     })
     subscribe('tracing:module.import:asyncStart', () => this.#loadModules())
   }
 
   /** @param origins files of the application, from which libraries may be imported. */
-  scan(origins: readonly string[] = []): void {
-    if (this.#isScanning) return
-    this.#isScanning = true
-    try {
-      for (const origin of origins) this.#addFoldersAbove(origin)
-      for (const file in require.cache) if (!this.#seenFiles.has(file)) this.#examine(file)
-      this.#loadModules()
-    } finally {
-      this.#isScanning = false
-    }
+  scan(origins: readonly string[]): void {
+    for (const origin of origins) this.#addFoldersAbove(origin)
+    this.#examineCache()
+    this.#loadModules()
+  }
+
+  #examineCache(): void {
+    for (const file in require.cache) if (!this.#seenFiles.has(file)) this.#examine(file)
   }
 
   #examine(file: string): void {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
+import { outsideTransactions } from '@settee/tx'
 import { ServerStatus } from '@settee/drivers/internal/mysql'
 import { until } from '@settee/test-support/until'
 import type { ResultSetHeader, RowDataPacket } from 'mysql2/promise'
@@ -319,7 +320,7 @@ test('a connection that is lost at any step leaves all or nothing', async (conte
 test('a deadlock ends the transaction, and nothing is committed after it', async (context) => {
   const fixture = await open(context)
   const { coordinator, plain, pool } = fixture
-  const other = await plain.getConnection()
+  const other = await outsideTransactions(plain).getConnection()
   const client = await pool.getConnection()
   await other.query('BEGIN')
   await other.query('UPDATE account SET money = 5 WHERE id >= 2')

@@ -8,13 +8,17 @@ import { runWithContext } from '@settee/kit/internal'
 const [name = '', how] = process.argv.slice(2)
 guardWrites()
 const driver =
-  how === 'import' ? (await import(name)).default : createRequire(import.meta.url)(name)
+  how === 'import'
+    ? await import(name).then((one) => one.default ?? one)
+    : createRequire(import.meta.url)(name)
 const stream = () => new Duplex({ read() {}, write() {} })
 const write = 'DELETE FROM counter'
 const senders: Record<string, () => unknown> = {
   pg: () => new driver.Client({ stream }).query(write),
   mysql2: () => driver.createConnection({ stream }).promise().query(write),
   mariadb: () => driver.createPool({ stream() {} }).query(write),
+  './both-apis.ts': () =>
+    new Promise((_, reject) => driver.createPool({ stream() {} }).query(write, reject)),
   postgres: () => driver({ socket: stream }).unsafe(write),
 }
 await assert.rejects(

@@ -5,7 +5,7 @@
 import { startMysqlFamily, type DatabaseServer } from '@settee/databases/mysql-flavour'
 import { startPostgres } from '@settee/databases/postgres'
 import { sleep } from '@settee/kit'
-import { mysqlBarrierDdl, postgresBarrierDdl } from '@settee/tx'
+import { mysqlBarrierDdl, outsideTransactions, postgresBarrierDdl } from '@settee/tx'
 import type { TransactionHost } from '@settee/tx/internal/resource'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
@@ -86,7 +86,8 @@ export async function startMysqlBank(
     (on: mysql.Connection): Query =>
     async (sql) =>
       (await on.query<mysql.RowDataPacket[]>(sql))[0]
-  let plain = await mysql.createConnection({ ...login, database: 'mysql' })
+  const administration = outsideTransactions(mysql)
+  let plain = await administration.createConnection({ ...login, database: 'mysql' })
   const query: Query = (sql) => queryOf(plain)(sql)
   await query(`CREATE DATABASE bank; USE bank; ${accounts}; ${mysqlBarrierDdl()}`)
   return {
@@ -128,7 +129,7 @@ export async function startMysqlBank(
     async killAndRestart() {
       plain.destroy()
       await server.killAndRestart()
-      plain = await mysql.createConnection(login)
+      plain = await administration.createConnection(login)
     },
     stop: () => plain.end().finally(() => server.stop()),
   }
