@@ -46,7 +46,8 @@ export class LibraryFinder {
     // `require` then evaluates a module that shares a dependency with it.
     const loadModulesLater = (): void => queueMicrotask(() => this.#loadModules())
     subscribe('tracing:module.require:end', (message) => {
-      const { id } = message as { readonly id: string }
+      const { id, parentFilename } = message as { id: string; parentFilename?: string | null }
+      if (isApplicationFile(parentFilename)) this.#loadModules()
       if (!names.has(pathInPackages(id).split('/')[0])) return
       this.#examineCache()
       loadModulesLater()
@@ -127,6 +128,11 @@ function tryHook(library: LibraryFile, file: string): boolean {
   } catch {
     return false
   }
+}
+
+/** A library cannot be in the middle of its evaluation while such a file runs. */
+function isApplicationFile(file: string | null | undefined): boolean {
+  return typeof file === 'string' && file !== process.execPath && !file.includes(inPackages)
 }
 
 /** Turns `/app/node_modules/pg/lib/client.js` into `pg/lib/client.js`. */
