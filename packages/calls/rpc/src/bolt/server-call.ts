@@ -30,6 +30,7 @@ import type { RpcSystem } from '../metrics.ts'
 import type { Failure } from '../server/failure.ts'
 import {
   joinTransaction,
+  reportOf,
   ServerCall,
   type ArrivingContext,
   type CallConnection,
@@ -135,7 +136,7 @@ export class BoltServerCall extends ServerCall implements BoltAnswer {
 
   writeHeaders(encoder: FrameEncoder): void {
     if (this.#failureHeader !== undefined) encoder.header(errorHeader, this.#failureHeader)
-    const { report } = this
+    const report = reportOf(this)
     if (report !== undefined) encoder.header(transactionHeader, report)
   }
 

@@ -12,7 +12,7 @@ import { omitCallerHeaders, type Attachments } from '../attachments.ts'
 import { isAccessRefusal } from '../errors.ts'
 import type { JavaSignature } from '../java/method.ts'
 import type { Failure } from '../server/failure.ts'
-import { ServerCall, type CallConnection, type Refusal } from '../server/server-call.ts'
+import { reportOf, ServerCall, type CallConnection, type Refusal } from '../server/server-call.ts'
 import { toJavaException } from './exceptions.ts'
 import { generalize } from './generic.ts'
 import { reportKeyOf } from './protocol.ts'
@@ -65,7 +65,8 @@ export class DubboServerCall extends ServerCall implements DubboResponse {
   }
 
   get responseAttachments(): Attachments | undefined {
-    const { reportsFor, report } = this
+    const { reportsFor } = this
+    const report = reportOf(this)
     if (reportsFor === undefined || report === undefined) return undefined
     return { [reportKeyOf(reportsFor)]: report }
   }

@@ -16,7 +16,7 @@ import { describeUnsendable, rpcError } from '../errors.ts'
 import { CallRing } from '../server/call-ring.ts'
 import { encodeFailure, encodeRefusal, type Failure } from '../server/failure.ts'
 import type { ServedMethod } from '../server/served-methods.ts'
-import { ServerCall, type Refusal } from '../server/server-call.ts'
+import { reportOf, ServerCall, type Refusal } from '../server/server-call.ts'
 import type { ProtocolOptions } from '../server/server-protocol.ts'
 import { ItemSender } from './item-sender.ts'
 import type { MessageFormat } from './message-codec.ts'
@@ -118,7 +118,7 @@ export class GrpcServerCall extends ServerCall {
   }
 
   #addReport(): void {
-    const { report } = this
+    const report = reportOf(this)
     const { grpcCall } = this.#arrived
     if (report !== undefined) grpcCall.trailers = { ...grpcCall.trailers, [reportHeader]: report }
   }

@@ -61,8 +61,11 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
   readonly sizeBytes: number
   /** Set while the call waits for the provider to learn of the caller's token. */
   pendingProof: Promise<void> | undefined
-  /** Set when the handler of a call with an xid starts. */
-  pendingWork: PendingWork | undefined
+  /**
+   * Set when the handler of a call with an xid starts.
+   * @internal
+   */
+  pendingWork?: PendingWork | undefined
   readonly #connection: CallConnection
   #cancellation: AbortController | undefined
   /** Runs a function in the async context in which the handler read its signal. */
@@ -105,15 +108,6 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
 
   get caller(): Caller | undefined {
     return this.context.caller
-  }
-
-  /** What the response tells the caller about its transaction; see {@link callReport}. */
-  get report(): string | undefined {
-    if (this.context.xid === undefined) return undefined
-    const scope = this.pendingWork?.scope
-    if (scope === undefined) return callReport.clean
-    // After a success, no report means the same, and costs nothing.
-    return scope.state === 'returned' && scope.whole.hasWritten ? undefined : scope.report
   }
 
   get callers(): ConnectionCallers {
@@ -205,6 +199,15 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
     this.release()
     return this.expectsAnswer
   }
+}
+
+/** What the response tells the caller about its transaction; see {@link callReport}. */
+export function reportOf({ context, pendingWork }: ServerCall): string | undefined {
+  if (context.xid === undefined) return undefined
+  const scope = pendingWork?.scope
+  if (scope === undefined) return callReport.clean
+  // After a success, no report means the same, and costs nothing.
+  return scope.state === 'returned' && scope.whole.hasWritten ? undefined : scope.report
 }
 
 /** Aborts the running calls of a connection that has closed. */
