@@ -124,8 +124,9 @@ export class Mysql2Call implements StatementCall {
     if (failure !== undefined) {
       this.#session.forgetState()
       const command = this.#command
-      if (isQuery(command))
-        restoreText(failure.error, command.sql, this.#initialProperties.sql as string)
+      const originalSql = this.#initialProperties.sql as string
+      if (isQuery(command) && command.sql !== originalSql)
+        restoreText(failure.error, command.sql, originalSql)
       throw failure.error
     }
     this.#session.noteStatement(sqlOf(this.#command) ?? '')
