@@ -3,7 +3,7 @@
  * coordinator knows that best. While it is away, the undo logs in the database decide.
  */
 import type { Conflict } from '@settee/drivers/internal'
-import type { Timer } from '@settee/kit/internal'
+import { messageOf, type Timer } from '@settee/kit/internal'
 import { txError } from '@settee/tx/internal/resource'
 import { outsideHolderXid, type LockEnvironment, type PolledConflict } from './global-lock.ts'
 import { describeLockKeys, lockKeysOf, type LockableRecords } from './lock-keys.ts'
@@ -26,11 +26,15 @@ const stampTtlMs = 60_000
 /** Maximum number of rows in one lock query to the coordinator, whose frames have a size limit. */
 const rowsPerLockQuery = 5000
 
+const defaultRemedy =
+  'try again after that transaction has ended, or use a plain INSERT, UPDATE or DELETE, which waits only for its own rows'
+
 /** A statement whose rows are not known. */
 export interface UnknownRows {
   readonly reach: Reach
   /** Why they are not known: a refusal, or a text. */
   readonly reason: unknown
+  readonly remedy?: string
 }
 
 export class OutsideLocks<Session> {
@@ -86,17 +90,17 @@ export class OutsideLocks<Session> {
   ): Promise<Conflict | PolledConflict | undefined> {
     const branches = await this.#listOthers(session)
     if (branches.length === 0) return undefined
-    const { reach, reason } = await describe()
-    const affected = branches.filter((branch) => isWithinReach(branch, reach))
+    const unknownRows = await describe()
+    const affected = branches.filter((branch) => isWithinReach(branch, unknownRows.reach))
     const rows = affected.map(lockedRowOf)
     const keyless = affected.find((_, i) => rows[i] === undefined)
     if (keyless !== undefined) {
       const isFree = async (): Promise<boolean> =>
         !(await this.#listOthers(session)).some(({ xid }) => xid === keyless.xid)
-      return { error: this.#unknownRowsError(reason), lockKeys: '', isRead: true, isFree }
+      return { error: this.#unknownRowsError(unknownRows), lockKeys: '', isRead: true, isFree }
     }
     const conflict = await this.findHeld(session, rows as LockableRecords[])
-    return conflict && { ...conflict, error: this.#unknownRowsError(reason) }
+    return conflict && { ...conflict, error: this.#unknownRowsError(unknownRows) }
   }
 
   async #listOthers(session: Session): Promise<readonly OpenBranch[]> {
@@ -104,17 +108,16 @@ export class OutsideLocks<Session> {
     return (await this.branches.list(session)).filter(({ xid }) => xid !== ownXid)
   }
 
-  #unknownRowsError(reason: unknown): Conflict['error'] {
+  #unknownRowsError({ reason, remedy = defaultRemedy }: UnknownRows): Conflict['error'] {
     // Drops the remedy of a refusal, and the parser's excerpt, which may contain values.
-    const text = (reason instanceof Error ? reason.message : String(reason))
+    const text = messageOf(reason)
       .replace(' was refused inside a global transaction', '')
       .replace(/(?:;| \().*/s, '')
     const { resourceId } = this.#environment
     return txError(
       'SETTEE_TX_LOCK_CONFLICT',
       `a statement may change rows that a global transaction holds in ${resourceId}, and cannot be ` +
-        `checked row by row (${text}). It has changed nothing; try again after that transaction ` +
-        'has ended, or use a plain INSERT, UPDATE or DELETE, which waits only for its own rows',
+        `checked row by row (${text}). It has changed nothing; ${remedy}`,
       { details: { resourceId } },
     )
   }

@@ -23,6 +23,11 @@ export interface PreparedBranch extends XaBranch {
   readonly ageMs: number
 }
 
+export interface ProofRow {
+  readonly id: string
+  readonly name: string
+}
+
 /** An open local transaction, on a connection of the application. */
 export interface XaWork {
   /**
@@ -61,7 +66,8 @@ export interface XaDatabase {
   isPrepared(branch: XaBranch): Promise<boolean>
   /** Lists this database's prepared branches that have ids in Seata's format. */
   listPrepared(): Promise<readonly PreparedBranch[]>
-  /** Deletes up to `limit` proof rows older than `days`, and returns their number. */
-  forget(days: number, limit: number): Promise<number>
+  /** Lists proof rows older than `days`, the oldest first. */
+  listExpired(days: number, limit: number, offset: number): Promise<readonly ProofRow[]>
+  forget(ids: readonly string[]): Promise<void>
   close(): Promise<void>
 }

@@ -1,12 +1,24 @@
 /** The options of `xa`, and the objects that the connections of a pool share in both dialects. */
-import { answerLimitOf, type AnswerLimit, type StatementWatch } from '@settee/drivers/internal'
+import {
+  answerLimitOf,
+  outsideXid,
+  type AnswerLimit,
+  type StatementWatch,
+} from '@settee/drivers/internal'
 import {
   checkOptionNames,
   durationRange,
   numberOptions,
   type OptionNames,
 } from '@settee/kit/internal'
-import { badOption, lockOnlyXid, txError, type ResourceHost } from '@settee/tx/internal/resource'
+import type { Tx } from '@settee/tx/internal/client'
+import {
+  badOption,
+  lockOnlyXid,
+  txError,
+  type ResourceHost,
+  type TransactionHost,
+} from '@settee/tx/internal/resource'
 import type { XaResource } from './resource.ts'
 
 /** The options of XA mode, for all databases. */
@@ -25,10 +37,12 @@ export interface XaOptions {
    */
   readonly phaseTwoTimeoutMs?: number
   /**
-   * How long proof rows are kept, in days. This must be longer than any outage that delays phase
-   * two. Default 7.
+   * How long proof rows are kept at least, in days. A row stays longer until the coordinator has
+   * finished its transaction. Default 7.
    */
   readonly proofDays?: number
+  /** The undo table of AT mode, if the database has one under another name than `undo_log`. */
+  readonly undoLogTable?: string
 }
 
 export interface XaEnvironment extends Pick<ResourceHost, 'port' | 'clock'> {
@@ -51,6 +65,7 @@ const optionNames: OptionNames<XaOptions> = {
   ...numberOptionTable,
   resourceId: true,
   phaseTwoTimeoutMs: true,
+  undoLogTable: true,
 }
 
 /** @throws SETTEE_TX_BAD_OPTION. */
@@ -63,9 +78,33 @@ export function limitsOf(
   return { ...numberOptions('', options, numberOptionTable, badOption), answers }
 }
 
-/** Ignores `tx.globalLock`, because in XA the database itself locks the rows of branches. */
+/** The options with which AT mode checks the writes of an XA pool against its locks. */
+export function guardOptionsOf(
+  host: ResourceHost,
+  { undoLogTable = 'undo_log' }: XaOptions,
+  { lockWaitMs, resourceId }: { readonly lockWaitMs: number; readonly resourceId: string },
+): ResourceHost & Required<Pick<XaOptions, 'lockWaitMs' | 'resourceId' | 'undoLogTable'>> {
+  return { ...host, lockWaitMs, resourceId, undoLogTable }
+}
+
+/** Whether a statement is outside of global transactions, but must respect the locks of AT mode. */
+export function isOutsideWrite(xid: string | undefined): boolean {
+  return xid === lockOnlyXid || xid === outsideXid
+}
+
 export function globalXid(xid: string | undefined): string | undefined {
-  return xid === lockOnlyXid ? undefined : xid
+  return isOutsideWrite(xid) ? undefined : xid
+}
+
+/** How a branch respects the locks of AT mode: for each statement, or once for those that it has run. */
+export type LockCheck = 'eachStatement' | Set<string>
+
+/** Returns a function that tells whether the coordinator no longer needs a transaction's proof rows. */
+export function createFinishedCheck(tx: TransactionHost): (xid: string) => Promise<boolean> {
+  return async (xid) => {
+    const { isFinished, status } = await (tx as Tx).status(xid)
+    return isFinished || status === 'unknown'
+  }
 }
 
 /**

@@ -1,16 +1,18 @@
 /** MySQL and MariaDB in XA mode, through `mysql2`. */
-import { createStatementWatch } from '@settee/drivers/internal'
+import { openMysqlXaGuard } from '@settee/at/internal/proxy/mysql'
+import { createStatementWatch, type OutsideWrites } from '@settee/drivers/internal'
 import {
   interceptMysql,
   isIntercepted,
   isMysqlTarget,
   resourceIdOf,
+  type ConnectAt,
   type Mysql2PoolLike,
 } from '@settee/drivers/internal/mysql'
 import { createPlanner } from '@settee/drivers/internal/mysql-statements'
 import { checkDriver } from '@settee/drivers/internal/versions'
 import { badOption, type TransactionHost } from '@settee/tx/internal/resource'
-import { limitsOf, type XaOptions } from './environment.ts'
+import { createFinishedCheck, guardOptionsOf, limitsOf, type XaOptions } from './environment.ts'
 import { XaConnection, type MysqlEnvironment } from './mysql/connection.ts'
 import { MysqlDatabase } from './mysql/database.ts'
 import { createEngineCheck } from './mysql/engines.ts'
@@ -39,7 +41,7 @@ const maxPlans = 2000
  * @throws SETTEE_TX_BAD_OPTION, also if the pool is already under global transactions.
  */
 export function xa<Pool extends Mysql2PoolLike>(
-  { resources }: TransactionHost,
+  tx: TransactionHost,
   pool: Pool,
   options: XaOptions = {},
 ): Pool {
@@ -49,24 +51,36 @@ export function xa<Pool extends Mysql2PoolLike>(
   }
   checkDriver(pool, 'mysql2')
   if (isIntercepted(pool)) throw badOption('the pool is already under global transactions')
+  const { resources } = tx
   const limits = limitsOf(resources, options)
-  const source = interceptMysql(pool, (session) => new XaConnection(environment, session))
+  const connectAt: ConnectAt = (session) => new XaConnection(environment, session)
+  let xidOf: OutsideWrites['xidOf'] | undefined
+  const outsideWrites = { isChecked: true, xidOf: (text: unknown) => xidOf?.(text) }
+  const source = interceptMysql(pool, Object.assign(connectAt, { outsideWrites }))
   const name = source.address?.database
   if (name === undefined || source.isAlone) {
     throw badOption('the pool of xa() must name its database, and be able to open connections')
   }
   const resourceId = resourceIdOf({ ...resources, ...options }, source.address)!
   const database = new MysqlDatabase(source, name, limits.answers)
+  const guard = openMysqlXaGuard(
+    guardOptionsOf(resources, options, { ...limits, resourceId }),
+    source,
+  )
+  xidOf = (text) => guard.outsideWrites.xidOf(text)
   const environment: MysqlEnvironment = {
     ...resources,
     resourceId,
     limits,
     database,
+    guard,
     resource: new XaResource(database, {
       ...resources,
       ...limits,
       resourceId,
       identity: database.identity,
+      isFinished: createFinishedCheck(tx),
+      onClose: guard.close,
     }),
     watch: createStatementWatch(resources, 'mysql', resourceId),
     planOf: createPlanner(maxPlans, planStatements),

@@ -1,5 +1,6 @@
 /** PostgreSQL in XA mode, through `pg`. */
-import { createStatementWatch, withoutRetry } from '@settee/drivers/internal'
+import { openPostgresXaGuard } from '@settee/at/internal/proxy/postgres'
+import { createStatementWatch } from '@settee/drivers/internal'
 import {
   addTransaction,
   interceptPool,
@@ -11,10 +12,11 @@ import {
 } from '@settee/drivers/internal/postgres'
 import { checkDriver } from '@settee/drivers/internal/versions'
 import { badOption, type TransactionHost } from '@settee/tx/internal/resource'
-import { limitsOf, type XaOptions } from './environment.ts'
+import { createFinishedCheck, guardOptionsOf, limitsOf, type XaOptions } from './environment.ts'
 import { XaClient, type PostgresEnvironment } from './postgres/client.ts'
 import { PostgresDatabase } from './postgres/database.ts'
 import { createPlanner } from './postgres/plan.ts'
+import { watchTimeouts } from './postgres/timeouts.ts'
 import { XaResource } from './resource.ts'
 
 export type { XaOptions } from './environment.ts'
@@ -42,33 +44,46 @@ export type XaPool<Pool extends PgPool> = AtPool<Pool>
  * @throws SETTEE_TX_BAD_OPTION, also if the pool is already under global transactions.
  */
 export function xa<Pool extends PgPool>(
-  { resources }: TransactionHost,
+  tx: TransactionHost,
   pool: Pool,
   options: XaOptions = {},
 ): XaPool<Pool> {
   if (!isDriverPool(pool)) throw badOption('xa() of settee/xa/postgres takes a Pool of pg')
   checkDriver(pool, 'pg')
+  const { resources } = tx
   const limits = limitsOf(resources, options)
   const ids = resourceIdsOf(pool, options.resourceId)
   const { resourceId } = ids
   const database = new PostgresDatabase(pool, limits.answers)
+  const guard = openPostgresXaGuard(
+    guardOptionsOf(resources, options, { ...limits, resourceId }),
+    pool,
+  )
   const environment: PostgresEnvironment & PgMode = {
     ...resources,
     resourceId,
     limits,
     database,
+    guard,
     resource: new XaResource(database, {
       ...resources,
       ...limits,
       ...ids,
       identity: database.identity,
+      isFinished: createFinishedCheck(tx),
+      onClose: guard.close,
     }),
     watch: createStatementWatch(resources, 'postgresql', resourceId),
-    retryOnConflict: withoutRetry,
+    retryOnConflict: guard.retryOnConflict,
     planOf: createPlanner(),
     openClient: (session) => new XaClient(environment, session),
   }
-  interceptPool(pool, () => environment)
+  const { outsideWrites } = guard
+  interceptPool(
+    pool,
+    Object.assign(() => environment, { outsideWrites }),
+  )
+  watchTimeouts(pool, (xid) => environment.resource.preventCommit(xid))
   resources.add(environment.resource)
   return addTransaction(environment, pool)
 }

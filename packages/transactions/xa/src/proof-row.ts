@@ -34,6 +34,11 @@ export function insertRow(table: string, branch: XaBranch, ending: Ending, now: 
   return `INSERT INTO ${table} (id, name, attempt, created_at) VALUES (${values})`
 }
 
+/** The transaction whose outcome a row proves; undefined for the row of an alias. */
+export function xidOfRow(name: string): string | undefined {
+  return /^xa (\S+) \d+$/.exec(name)?.[1]
+}
+
 export function aliasRowIdOf(alias: string): string {
   return hash('sha256', `xa ${alias}`)
 }

@@ -39,6 +39,7 @@ function open(answers: Partial<XaDatabase> = {}, refusal?: Error) {
     clock,
     holdCommit,
     proofDays: 7,
+    isFinished: async (xid) => xid !== 'open',
   })
   const phaseOne = async (prepare: () => Promise<boolean>): Promise<string> => {
     const work = { prepare, discard: async () => void did.push('discard') }
@@ -143,8 +144,12 @@ it('prepared branches of this coordinator are listed, the oldest first', async (
 
 it('old rows are deleted in batches every ten minutes, until it is closed', async () => {
   const { resource, did, clock } = open({
-    forget: async (days, limit): Promise<number> =>
-      did.push(`${days} ${limit}`) === 1 ? limit : 0,
+    async listExpired(days, length, offset) {
+      const name = (i: number): string => `xa ${i === 0 ? 'open' : 'done'} ${i}`
+      const isFirst = did.push(`${days} ${length} ${offset}`) === 1
+      return isFirst ? Array.from({ length }, (_, i) => ({ id: String(i), name: name(i) })) : []
+    },
+    forget: async (ids) => assert.deepEqual([ids.length, ids[0]], [999, '1']),
   })
   const countAfter = async (ms: number): Promise<number> => {
     clock.advance(ms)
@@ -158,18 +163,18 @@ it('old rows are deleted in batches every ten minutes, until it is closed', asyn
   )
   await resource.close()
   await resource.deleteUndoLogs(1)
-  assert.deepEqual(did.slice(2), ['7 1000', 'close'])
+  assert.deepEqual(did, ['7 1000 0', '7 1000 1', '7 1000 0', 'close'])
 })
 
 it('a deletion request keeps proof rows for proofDays, and a close during a sweep ends all sweeps', async () => {
   const asked: number[] = []
-  const { promise, resolve } = Promise.withResolvers<number>()
-  const { resource, clock } = open({ forget: (days) => (asked.push(days), promise) })
+  const { promise, resolve } = Promise.withResolvers<never[]>()
+  const { resource, clock } = open({ listExpired: (days) => (asked.push(days), promise) })
   await resource.register('x')
   const reminded = Promise.all([resource.deleteUndoLogs(1), resource.deleteUndoLogs(30)])
   clock.advance(600_000)
   await resource.close()
-  resolve(0)
+  resolve([])
   await reminded
   await new Promise(setImmediate)
   assert.deepEqual([asked, clock.pendingCount], [[7, 30, 7], 0])

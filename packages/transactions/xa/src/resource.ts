@@ -13,7 +13,14 @@
  *     locked         is being prepared, or held                    retry       retry
  */
 import { runOutside } from '@settee/drivers/internal'
-import { isSetteeError, messageOf, sleep, type Clock, type Timer } from '@settee/kit/internal'
+import {
+  isSetteeError,
+  messageOf,
+  sleep,
+  trackWork,
+  type Clock,
+  type Timer,
+} from '@settee/kit/internal'
 import { BranchStatus, BranchType, txError, txMessageCatalog } from '@settee/tx/internal/resource'
 import type {
   BranchPort,
@@ -25,14 +32,17 @@ import type {
 import type { Long } from '@settee/wire/internal'
 import type { Ending, XaBranch, XaDatabase, XaWork } from './database.ts'
 import { checkGtrid, encodeGid, isAlias } from './identifier.ts'
+import { xidOfRow } from './proof-row.ts'
 
 export interface XaResourceOptions {
   readonly resourceId: string
   readonly port: BranchPort
   readonly clock: Clock
   readonly holdCommit?: ResourceHost['holdCommit']
-  /** The age at which proof rows are deleted, in days. */
+  /** The age at which proof rows are deleted, in days, if their transaction is finished. */
   readonly proofDays: number
+  readonly isFinished: (xid: string) => Promise<boolean>
+  readonly onClose?: () => Promise<void>
   /** Default: phase two does not check which database it reaches. */
   readonly identity?: DatabaseResource['identity']
   readonly formerResourceId?: string
@@ -94,6 +104,17 @@ export class XaResource implements Resource {
     const branch = { xid, branchId, ...(alias !== undefined && { alias }) }
     this.#commitHoldReleases.set(branch, release)
     return branch
+  }
+
+  /**
+   * Keeps a transaction from committing, after a statement whose outcome the application does not
+   * know. A branch that never reports success does that, also in a called service.
+   */
+  preventCommit(xid: string): void {
+    const work = `a statement of "${this.resourceId}" that has timed out`
+    this.#options.holdCommit?.(xid, work)
+    // If the registration fails, the coordinator is away, or the transaction has already ended.
+    void trackWork(work, this.register(xid)).catch(() => {})
   }
 
   /**
@@ -227,11 +248,22 @@ export class XaResource implements Resource {
       .slice(0, limit)
   }
 
-  /** Deletes the proof rows that are older than both `days` and `proofDays`. */
+  /**
+   * Deletes the proof rows that are older than both `days` and `proofDays`. It keeps those whose
+   * transaction is not finished, because the coordinator may still ask for their outcome.
+   */
   async deleteUndoLogs(days: number): Promise<void> {
-    let count = sweepBatchSize
-    while (count === sweepBatchSize && !this.#isClosed) {
-      count = await this.#database.forget(Math.max(days, this.#options.proofDays), sweepBatchSize)
+    const { isFinished, proofDays } = this.#options
+    const ageDays = Math.max(days, proofDays)
+    for (let keptCount = 0, count = sweepBatchSize; count === sweepBatchSize && !this.#isClosed;) {
+      const rows = await this.#database.listExpired(ageDays, sweepBatchSize, keptCount)
+      const ids: string[] = []
+      for (const [xid, group] of Map.groupBy(rows, ({ name }) => xidOfRow(name))) {
+        if (xid === undefined || (await isFinished(xid))) ids.push(...group.map(({ id }) => id))
+      }
+      if (ids.length > 0) await this.#database.forget(ids)
+      count = rows.length
+      keptCount += count - ids.length
     }
   }
 
@@ -248,10 +280,10 @@ export class XaResource implements Resource {
     return runOutside(() => this.#options.clock.after(sweepPeriodMs, () => void sweep()))
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#isClosed = true
     this.#sweepTimer?.cancel()
-    return this.#database.close()
+    await Promise.all([this.#database.close(), this.#options.onClose?.()])
   }
 }
 

@@ -8,9 +8,11 @@ import { insertRow } from '../src/proof-row.ts'
 import { startMysqlBank } from './support/bank.ts'
 import { testXa, unsupported } from './support/cases.ts'
 import { credit, debit, testsOn, withProof } from './support/fixture.ts'
+import { testSafeDefaults } from './support/safe-defaults.ts'
 
 const test = testsOn(startMysqlBank)
 testXa(test)
+testSafeDefaults(test)
 
 test('a SELECT or SET whose function writes is a branch', async (fixture) => {
   await fixture.bank.query(`CREATE FUNCTION pay() RETURNS int BEGIN ${debit}; RETURN 1; END`)
@@ -130,4 +132,18 @@ test('the victim of a deadlock can neither continue nor commit', async (fixture)
   })
   await assert.rejects(run, { code: 'SETTEE_TX_ROLLED_BACK' }).finally(() => pool.end())
   await fixture.expect(100, 100)
+})
+
+test('a table of MyISAM is refused behind a view, a trigger and a routine', async (fixture) => {
+  await fixture.bank
+    .query(`CREATE TABLE journal (n int) ENGINE = MyISAM; CREATE TABLE logged (n int);
+    CREATE VIEW recent AS SELECT * FROM journal;
+    CREATE PROCEDURE write_down() INSERT INTO recent VALUES (1);
+    CREATE TRIGGER logs AFTER INSERT ON logged FOR EACH ROW CALL write_down()`)
+  for (const sql of ['DELETE FROM recent', 'CALL write_down()', 'INSERT INTO logged VALUES (1)']) {
+    const run = fixture.run(() => fixture.send(sql))
+    await assert.rejects(run, { ...unsupported, message: /"journal"/ }, sql)
+  }
+  await fixture.run(() => fixture.send('SELECT * FROM recent', debit))
+  await fixture.expect(70, 100)
 })

@@ -6,10 +6,12 @@ import { xa } from '../src/postgres.ts'
 import { startPostgresBank } from './support/bank.ts'
 import { testXa, unsupported } from './support/cases.ts'
 import { credit, debit, testsOn, withProof } from './support/fixture.ts'
+import { testSafeDefaults } from './support/safe-defaults.ts'
 import { until } from '@settee/test-support/until'
 
 const test = testsOn(startPostgresBank)
 testXa(test)
+testSafeDefaults(test)
 
 test('a SELECT whose function writes is a branch; NOTIFY is refused', async (fixture) => {
   await fixture.bank.query(`CREATE FUNCTION pay() RETURNS void LANGUAGE sql AS '${debit}'`)
@@ -117,4 +119,16 @@ test('neither a barrier nor the coordinator causes proof rows to be deleted earl
   await fixture.resource.deleteUndoLogs(1)
   const { xid, branchId } = fixture.branches[0]!
   await fixture.resource.commitBranch(xid, branchId, withProof)
+})
+
+test('a write to another server is refused, also inside a SELECT', async (fixture) => {
+  await fixture.bank
+    .query(`CREATE FOREIGN DATA WRAPPER other; CREATE SERVER other FOREIGN DATA WRAPPER other;
+    CREATE FOREIGN TABLE remote (id int) SERVER other;
+    CREATE FUNCTION dblink_exec(text) RETURNS text LANGUAGE internal AS 'upper';
+    CREATE FUNCTION notify_bank() RETURNS text LANGUAGE sql AS $$ SELECT dblink_exec('x') $$`)
+  for (const sql of ['SELECT notify_bank()', 'WITH w AS (DELETE FROM remote) SELECT 1']) {
+    const run = fixture.run(() => fixture.send(sql))
+    await assert.rejects(run, { ...unsupported, message: /another server/ }, sql)
+  }
 })

@@ -8,8 +8,14 @@
  */
 import { sourceBeside, type Mysql2Pool } from '@settee/drivers/internal/mysql'
 import type { PgPool } from '@settee/drivers/internal/postgres'
-import type { ResourceHost } from '@settee/tx/internal/resource'
-import { limitsOf, MysqlDatabase, PostgresDatabase, XaResource } from '@settee/xa/internal'
+import type { ResourceHost, TransactionHost } from '@settee/tx/internal/resource'
+import {
+  createFinishedCheck,
+  limitsOf,
+  MysqlDatabase,
+  PostgresDatabase,
+  XaResource,
+} from '@settee/xa/internal'
 import type { XaDatabase } from '@settee/xa/internal'
 import type { Shard } from '../engine/components.ts'
 import type { DialectName, Server } from '../engine/ports.ts'
@@ -45,12 +51,13 @@ const entriesByHost = new WeakMap<ResourceHost, Map<string, Entry>>()
 /**
  * @throws SETTEE_DBPROXY_BAD_OPTION if this process already uses the resource id for other servers.
  */
-export function joinBranches(host: ResourceHost, options: BranchesOptions): Branches {
+export function joinBranches(tx: TransactionHost, options: BranchesOptions): Branches {
+  const host = tx.resources
   const { resourceId } = options
   const user = createUser(host, options)
   const entries = entriesByHost.get(host) ?? new Map<string, Entry>()
   entriesByHost.set(host, entries)
-  const entry = entries.get(resourceId) ?? addResource(host, resourceId, user)
+  const entry = entries.get(resourceId) ?? addResource(tx, resourceId, user)
   entries.set(resourceId, entry)
   if (entry.open.size === 0) {
     void entry.current.close()
@@ -100,7 +107,8 @@ function createUser(
   }
 }
 
-function addResource(host: ResourceHost, resourceId: string, user: ResourceUser): Entry {
+function addResource(tx: TransactionHost, resourceId: string, user: ResourceUser): Entry {
+  const host = tx.resources
   const current = (): Promise<XaDatabase> => entry.current.database()
   const database: XaDatabase = {
     end: async (branch, ending, hasProof) => (await current()).end(branch, ending, hasProof),
@@ -109,11 +117,17 @@ function addResource(host: ResourceHost, resourceId: string, user: ResourceUser)
     isPrepared: async (branch) => (await current()).isPrepared(branch),
     // Recovery of orphaned branches is left to the processes that still use the shard.
     listPrepared: async () => (entry.open.size === 0 ? [] : (await current()).listPrepared()),
-    forget: async (days, limit) =>
-      entry.open.size === 0 ? 0 : (await current()).forget(days, limit),
+    listExpired: async (...range) =>
+      entry.open.size === 0 ? [] : (await current()).listExpired(...range),
+    forget: async (ids) => (await current()).forget(ids),
     close: () => entry.current.close(),
   }
-  const resource = new XaResource(database, { ...host, ...limitsOf(host, {}), resourceId })
+  const resource = new XaResource(database, {
+    ...host,
+    ...limitsOf(host, {}),
+    resourceId,
+    isFinished: createFinishedCheck(tx),
+  })
   const entry: Entry = { resource, open: new Set(), current: user }
   host.add(resource)
   return entry

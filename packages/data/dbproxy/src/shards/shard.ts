@@ -65,6 +65,6 @@ export function openShard(options: ShardOptions): Shard {
     },
   }
   const resourceId = `dbproxy:${options.rulesName}/${name}`
-  const branches = tx && joinBranches(tx.resources, { dialect, resourceId, servers, shard })
+  const branches = tx && joinBranches(tx, { dialect, resourceId, servers, shard })
   return shard
 }

@@ -21,14 +21,7 @@ export type Step =
  */
 export type SendMethod = 'cursor' | 'binary' | 'outside'
 
-export type Cell =
-  | UndoneCell
-  | LockingCell
-  | PassingCell
-  | FailingCell
-  | UnnoticedCell
-  | RefusedCell
-  | AbsentCell
+export type Cell = UndoneCell | LockingCell | PassingCell | FailingCell | RefusedCell | AbsentCell
 
 interface RunnableCell {
   /** A single step runs on the pool. Several steps run in order on one connection. */
@@ -55,11 +48,6 @@ export interface PassingCell extends RunnableCell {
 /** Fails with the server's error, as it does without AT mode. */
 export interface FailingCell extends RunnableCell {
   readonly kind: 'failing'
-}
-
-/** A known gap: AT mode does not notice its writes, so a rollback does not undo them. */
-export interface UnnoticedCell extends RunnableCell {
-  readonly kind: 'unnoticed'
 }
 
 /** AT mode refuses the last statement of the cell. */
@@ -119,10 +107,6 @@ export function passing(...steps: readonly Step[]): PassingCell {
 
 export function failing(...steps: readonly Step[]): FailingCell {
   return { kind: 'failing', steps }
-}
-
-export function unnoticed(...steps: readonly Step[]): UnnoticedCell {
-  return { kind: 'unnoticed', steps }
 }
 
 /** A refusal of PostgreSQL, MySQL or MariaDB: what was refused, why, and what to do instead. */

@@ -6,7 +6,6 @@ import {
   refused,
   refusedBySqlite,
   undone,
-  unnoticed,
   type Form,
   type FormGroup,
 } from './form.ts'
@@ -154,7 +153,7 @@ export const routines: FormGroup = {
       sqlite: undone('UPDATE account SET owner = upper(owner), money = abs(-money)'),
     },
     {
-      name: 'a function that is declared to write nothing (`STABLE`, `READS SQL DATA`)',
+      name: 'a function that writes nothing',
       postgres: undone(updateCalling('reads')),
       mysql: undone(updateCalling('reads_seven')),
       sqlite: absent,
@@ -170,8 +169,8 @@ export const routines: FormGroup = {
       mysql: refused(
         updateCalling('writes'),
         'a call of the function "forms.writes"',
-        'it is declared MODIFIES SQL DATA, and its writes cannot be undone',
-        'declare it READS SQL DATA or NO SQL if it writes nothing',
+        'it writes a table, which cannot be undone',
+        'send its statements one by one',
       ),
       sqlite: absent,
     },
@@ -186,8 +185,8 @@ export const routines: FormGroup = {
       mysql: refused(
         'SELECT writes()',
         'a call of the function "forms.writes"',
-        'it is declared MODIFIES SQL DATA, and its writes cannot be undone',
-        'declare it READS SQL DATA or NO SQL if it writes nothing',
+        'it writes a table, which cannot be undone',
+        'send its statements one by one',
       ),
       sqlite: absent,
     },
@@ -200,7 +199,12 @@ export const routines: FormGroup = {
     {
       name: 'such a function in a view',
       postgres: needsCapture('SELECT * FROM writing', ...unrecordedRefusal),
-      mysql: unnoticed('SELECT * FROM writing'),
+      mysql: refused(
+        'SELECT * FROM writing',
+        'a read of the view "forms.writing"',
+        'the function "forms.writes" writes a table, which cannot be undone',
+        'send its statements one by one',
+      ),
       sqlite: absent,
     },
     {

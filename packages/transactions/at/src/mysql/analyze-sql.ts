@@ -22,7 +22,7 @@ import { parseStatements, planControl, questionIn } from '@settee/drivers/intern
 import type { MysqlMode, MysqlStatement, Query, SelectStatement } from '@settee/sql/internal/mysql'
 import { planDelete, planUpdate } from './analyze-change.ts'
 import { planInsert } from './analyze-insert.ts'
-import { callsIn, refuseAssignments, refuseNested } from './expressions.ts'
+import { callsIn, refuseAssignments, refuseNested, tablesIn } from './expressions.ts'
 import type { Plan } from './plan.ts'
 import { findSources } from './read-sources.ts'
 import { slice, type Fragment } from './sql-fragment.ts'
@@ -43,7 +43,9 @@ export function analyzeMysql(text: string, mode: MysqlMode): readonly Plan[] {
   }
   return statements.map((statement) => {
     const [plan, sources] = [planOf(text, statement), findSources(statement)]
-    return sources.length === 0 ? plan : { ...plan, sources }
+    const mayRead = plan.kind !== 'PASS' || statement.kind === 'select' || statement.kind === 'set'
+    const names = mayRead ? [...plan.calls, ...tablesIn(statement)] : []
+    return { ...plan, ...(sources.length > 0 && { sources }), ...(names.length > 0 && { names }) }
   })
 }
 

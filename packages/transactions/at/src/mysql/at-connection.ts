@@ -33,7 +33,13 @@ import { failByConflict } from '../retry-on-lock-conflict.ts'
 import type { AtEnvironment } from './environment.ts'
 import type { Execution } from './execution.ts'
 import { waitForGlobalLocks, changesOf, commitBranch } from '../branch.ts'
-import { createCompletion, invalidateTables, isFatal, rollBack } from './local-branch.ts'
+import {
+  createCompletion,
+  invalidateTables,
+  isDriverTimeout,
+  isFatal,
+  rollBack,
+} from './local-branch.ts'
 import { KeyedUpdates } from './lock-first/keyed-updates.ts'
 import { OutsideWrite } from './outside-write.ts'
 import type { InternalStatement } from './compound-statement.ts'
@@ -52,7 +58,7 @@ import { trackChange, trackRead, type TrackedStep } from './tracked-steps.ts'
 export function createAtConnection(
   environment: AtEnvironment,
   session: ApplicationSession,
-): AtConnection {
+): AtConnection & Pick<MysqlAtConnection, 'handleOutside'> {
   return new MysqlAtConnection(environment, session)
 }
 
@@ -83,7 +89,7 @@ class MysqlAtConnection implements AtConnection {
 
   async #handle(call: StatementCall): Promise<void> {
     const state = await this.#session.state()
-    if (call.xid === outsideXid && !this.isOpen) return this.#handleOutside(call, state)
+    if (call.xid === outsideXid && !this.isOpen) return this.handleOutside(call, state)
     const plans = this.#environment.planOf(call.sql, modeOf(state))
     if (plans.length > 1 && !(await this.#allowsMultiStatements(call))) {
       // Send the text anyway, so that the server rejects it with its own error.
@@ -119,7 +125,7 @@ class MysqlAtConnection implements AtConnection {
     else for (const step of steps) await this.#runInTransaction(callContext, step)
   }
 
-  async #handleOutside(call: StatementCall, state: SessionState): Promise<void> {
+  async handleOutside(call: StatementCall, state: SessionState): Promise<void> {
     const write = new OutsideWrite(this.#environment, this.#session, call)
     let plans: readonly Plan[]
     try {
@@ -338,7 +344,7 @@ class MysqlAtConnection implements AtConnection {
     } catch (error) {
       invalidateTables(environment, error)
       // A statement that has run and cannot be undone must not be committed.
-      if (hasRun || isFatal(error)) local.failure ??= error as Error
+      if (hasRun || isFatal(error) || isDriverTimeout(error)) local.failure ??= error as Error
       else await this.#checkStillInTransaction(callContext, local, error)
       throw error
     }
@@ -420,7 +426,7 @@ class MysqlAtConnection implements AtConnection {
   }
 
   async #checkPassThrough(plan: Plan): Promise<void> {
-    await this.#environment.routines.check(this.#session, plan.calls)
+    await this.#environment.routines.check(this.#session, plan.names)
     if (plan.kind !== 'PASS' || plan.question === undefined || !this.#session.hasOwnLast) return
     throw refuse(
       plan.question,

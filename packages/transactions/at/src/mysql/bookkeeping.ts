@@ -16,11 +16,12 @@ export interface Bookkeeping {
 
 const clock =
   '(?:NOW|SYSDATE|CUR(?:DATE|TIME)|(?:CURRENT_|UTC_|LOCAL|UNIX_)(?:DATE|TIME|TIMESTAMP))'
+const preciseClock = '(?:NOW|SYSDATE|(?:CURRENT_|UTC_|LOCAL|UNIX_)TIMESTAMP|LOCALTIME)'
 const anyClock = new RegExp(`(?:^| )${clock}(?: |$)`)
 
 /** The current time, in any precision, unit or time zone. Does not expect parentheses. */
 const bareClock = new RegExp(
-  `^(?:(?:CAST|CONVERT_TZ|FLOOR|ROUND|UNIX_TIMESTAMP) )*${clock}(?: \\d)?(?: , \\S+ , \\S+)?(?: \\* 10+)?(?: AS \\w+)?$`,
+  `^(?:(?:CAST|CONVERT_TZ|FLOOR|ROUND|UNIX_TIMESTAMP) )*${preciseClock}(?: \\d)?(?: , (?!NEW|OLD)\\S+ , (?!NEW|OLD)\\S+)?(?: \\* 1(?:000)+)?(?: AS (?:DATETIME|(?:UN)?SIGNED))?$`,
 )
 
 const counter = /^(?:(?:#|(?:COALESCE|IFNULL) # , \d+) \+ 1|1 \+ #)$/
@@ -46,9 +47,7 @@ export function readBookkeeping(
     return readBookkeeping(column, chosen!, [...conditions, condition!])
   const text = withoutParentheses(value).replaceAll(/\S+/g, (one) => (isOwn(one) ? '#' : one))
   const kind = bareClock.test(text) ? 'clock' : counter.test(text) ? 'counter' : undefined
-  const watched = conditions
-    .filter((one) => !isSessionSwitch(one) && !isUnassignedTest(column, one))
-    .map(watchedColumns)
+  const watched = conditions.filter((one) => !isUnassignedTest(column, one)).map(watchedColumns)
   return kind !== undefined && watched.every((one) => one.length > 0)
     ? { kind, watched }
     : undefined
@@ -59,15 +58,6 @@ function withoutParentheses(text: string): string {
     .split(' ')
     .filter((token) => token !== '(' && token !== ')')
     .join(' ')
-}
-
-/** Such as `@disable_triggers IS NULL`, which does not depend on the row. */
-function isSessionSwitch(condition: string): boolean {
-  return condition
-    .split(' ')
-    .every((token) =>
-      /^(?:@.+|\d+|[(),<=>!]+|IS|NOT|NULL|TRUE|FALSE|AND|OR|IFNULL|COALESCE)$/.test(token),
-    )
 }
 
 /** Whether the condition holds for every statement that does not set the column itself. */

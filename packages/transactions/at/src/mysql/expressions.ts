@@ -9,12 +9,15 @@ import {
   type AstNode,
   type Expression,
   type MysqlStatement,
+  type TableName,
 } from '@settee/sql/internal/mysql'
 
 /** A call of a function that may be a stored function. */
 export interface NamedCall {
   readonly schema: string | undefined
   readonly name: string
+  /** True for a table that a statement names. It may be a view that calls functions. */
+  readonly isTable?: true
 }
 
 /** The function calls in a node and its descendants, without duplicates. */
@@ -27,6 +30,18 @@ export function callsIn(node: AstNode): readonly NamedCall[] {
     calls.set(JSON.stringify([schema, call.name]), { schema, name: call.name })
   })
   return [...calls.values()]
+}
+
+/** The tables in a node and its descendants, without duplicates. */
+export function tablesIn(node: AstNode): readonly NamedCall[] {
+  const tables = new Map<string, NamedCall>()
+  walkMysql(node, (child) => {
+    if (child.kind !== 'namedTable') return
+    const { schema, name } = (child as unknown as { name: TableName }).name
+    const table = { schema: schema?.name, name: name.name, isTable: true } as const
+    tables.set(JSON.stringify(table), table)
+  })
+  return [...tables.values()]
 }
 
 /** Refuses unsupported nested clauses: row locks in subqueries, and SELECT … INTO a file. */

@@ -105,6 +105,11 @@ export function isFatal(error: unknown): boolean {
   return hasEnded && !isInterruption(error)
 }
 
+/** After its option `timeout`, `mysql2` reports an error, but the server finishes the statement. */
+export function isDriverTimeout(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'PROTOCOL_SEQUENCE_TIMEOUT'
+}
+
 export function isInterruption(error: unknown): boolean {
   return interruptionErrors.has(errnoOf(error) ?? 0)
 }

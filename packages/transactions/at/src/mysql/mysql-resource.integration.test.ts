@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
+import { runOutside } from '@settee/drivers/internal'
 import { outsideTransactions } from '@settee/tx'
 import { ServerStatus } from '@settee/drivers/internal/mysql'
 import { until } from '@settee/test-support/until'
@@ -110,7 +111,7 @@ const refusals: readonly (readonly [sql: string, reason: RegExp])[] = [
   ["XA START 'x'", /outlive/],
   ["LOAD DATA INFILE 'x' INTO TABLE account", /LOAD/],
   ["SELECT * FROM account INTO OUTFILE '/tmp/x'", /writing a file cannot be undone/],
-  ['SELECT writes()', /declared MODIFIES SQL DATA/],
+  ['SELECT writes()', /writes a table/],
   ['COMMIT AND CHAIN', /AND CHAIN/],
   ['INSERT INTO account (id, money) VALUES (9, 1), (NULL, 2)', /mixes explicit and generated keys/],
 ]
@@ -327,7 +328,9 @@ test('a deadlock ends the transaction, and nothing is committed after it', async
   await coordinator.run(async () => {
     await client.query('BEGIN')
     await client.query('UPDATE account SET money = 1 WHERE id = 1')
-    const waiting = other.query('UPDATE account SET money = 5 WHERE id = 1').catch(() => {})
+    const waiting = runOutside(() =>
+      other.query('UPDATE account SET money = 5 WHERE id = 1'),
+    ).catch(() => {})
     const mine = client.query('UPDATE account SET money = 2 WHERE id = 2').catch(() => 'deadlock')
     const outcome = await mine
     await (outcome === 'deadlock' ? waiting : other.query('ROLLBACK'))

@@ -51,7 +51,7 @@ import { analyzeMysql } from './analyze-sql.ts'
 import { createAtConnection } from './at-connection.ts'
 import type { AtEnvironment } from './environment.ts'
 import { createReadCatalog } from './read-catalog.ts'
-import { createRoutineCache } from './routines.ts'
+import { RoutineCache } from './routines.ts'
 import { createTableCache } from './table-meta.ts'
 import { createUndoDialect } from './undo-dialect.ts'
 import { createUndoSource } from './undo-source.ts'
@@ -268,8 +268,10 @@ function createEnvironment(
   const { clock, random } = baseEnvironment
   const undoTable = createUndoTable({ name: undoLogTable, database, random })
   const tables = createTableCache({ ttlMs, maxTables: 10_000, database, undoTable, refusal, clock })
-  const routines = createRoutineCache({ ttlMs, maxNames: 10_000, clock })
-  baseEnvironment.outsideWrites.schemaListeners.add(() => tables.clear())
+  const routines = new RoutineCache({ ttlMs, maxNames: 10_000, clock })
+  baseEnvironment.outsideWrites.schemaListeners
+    .add(() => tables.clear())
+    .add(() => routines.clear())
   const source = createUndoSource({ ...baseEnvironment.limits, tables, undoTable, ownConnections })
   return {
     ...baseEnvironment,

@@ -149,7 +149,7 @@ export class OutsideWrite {
       if (!mayHaveLocks(table)) continue
       if (plan.kind !== 'INSERT' || !generatesAllKeys(plan, table)) tables.push([use, table])
     }
-    const refusal = await routines.check(this.#session, plan.calls).catch((error: unknown) => {
+    const refusal = await routines.check(this.#session, plan.names).catch((error: unknown) => {
       if (!isRefusal(error)) throw error
       return error
     })

@@ -18,7 +18,7 @@ import { undoContext } from '../undo/undo-context.ts'
 import { readReferences } from './foreign-keys.ts'
 import { StockDatabase } from '../../test/support/mysql/stock.ts'
 import { runInOneRoundTrip } from './compound-statement.ts'
-import { createRoutineCache } from './routines.ts'
+import { RoutineCache } from './routines.ts'
 import { createUndoTable, mysqlUndoLogDdl } from './undo-table.ts'
 
 const shop = new StockDatabase()
@@ -127,28 +127,31 @@ test('statements share a round trip, or run one by one with the same results', a
 
 test('functions are cached until they expire or the cache is full', async () => {
   const { session, trips } = await openSession()
-  await shop.root.query('CREATE FUNCTION Pay() RETURNS INT MODIFIES SQL DATA RETURN 1')
-  const cache = createRoutineCache({ ttlMs: 100, maxNames: 3, clock })
+  await shop.root.query(
+    'CREATE FUNCTION Pay() RETURNS INT NO SQL BEGIN DELETE FROM stock; RETURN 1; END',
+  )
+  const cache = new RoutineCache({ ttlMs: 100, maxNames: 3, clock })
   const check = (...names: string[]): Promise<void> =>
     cache.check(
       session,
       names.map((name) => ({ schema: undefined, name })),
     )
   await check('row_count')
-  await assert.rejects(check('abs', 'pay'), /function "shop.Pay" /)
+  assert.equal(trips.length, 0)
+  await check('abs')
   await cache.check(session, [{ schema: 'other', name: 'pay' }])
   clock.advance(99)
   await check('abs')
-  assert.equal(trips.length, 1)
+  assert.equal(trips.length, 2)
   clock.advance(1)
   await check('abs')
   await check('sin', 'cos')
   await check('abs')
-  assert.equal(trips.length, 4)
+  assert.equal(trips.length, 6)
 
   // Another statement clears the cache while this statement waits for the server.
-  await assert.rejects(check('pay'), /function "shop.Pay" /)
-  const waiting = assert.rejects(check('pay', 'tan'), /function "shop.Pay" /)
+  await assert.rejects(check('abs', 'pay'), /function "shop.pay" /)
+  const waiting = assert.rejects(check('pay', 'tan'), /function "shop.pay" /)
   clock.advance(100)
   await Promise.all([waiting, check('abs')])
 })

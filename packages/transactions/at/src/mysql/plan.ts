@@ -13,6 +13,8 @@ interface PlanBase {
   readonly text: Fragment
   /** The functions that the statement calls and that may be stored functions. */
   readonly calls: readonly NamedCall[]
+  /** Its calls and its tables, through which it may run stored functions; absent if it has none. */
+  readonly names?: readonly NamedCall[]
   /** The tables that it names; absent if there are none. */
   readonly sources?: readonly Source[]
 }

@@ -35,7 +35,7 @@ export async function prepareChange(
       'set sql_log_bin to 1, or make the change outside of the global transaction',
     )
   }
-  await environment.routines.check(session, plan.calls)
+  await environment.routines.check(session, plan.names)
   const uses = plan.kind === 'INSERT' ? [plan.table] : plan.tables
   const tables: (readonly [NamedTableUse, Table])[] = []
   for (const use of uses) {

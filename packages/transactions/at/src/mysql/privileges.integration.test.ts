@@ -81,7 +81,8 @@ describe('a user who cannot see the whole catalog', () => {
       )
     }
     await changeAs(await start(), fixture, ofTable, 'UPDATE parent SET n = 9 WHERE id = 1')
-    await changeAs(await start(), fixture, ofTable, 'INSERT INTO parent VALUES (3, 3, 3)')
+    const insert = 'INSERT INTO parent VALUES (3, 3, 3)'
+    await assert.rejects(changeAs(await start(), fixture, ofTable, insert), isRefused(/REFERENCES/))
     assert.deepEqual(await fixture.rows('SELECT * FROM parent'), [
       [1, 1, 1],
       [2, 2, 2],

@@ -1,102 +1,152 @@
 /**
- * Checks the stored functions that a statement calls, because a function that writes would change
- * rows without an image. Like the server, this trusts the function's declaration: READS SQL DATA
- * and NO SQL may run; MODIFIES SQL DATA and CONTAINS SQL (the default) are refused. Functions are
- * looked up by name, and built-in functions are not in the catalog.
+ * Checks the stored functions that a statement can reach, directly or through views, because a
+ * function that writes would change rows without an image. It reads their bodies, since the server
+ * does not enforce a declaration such as READS SQL DATA. What it cannot read, it refuses.
  */
 import { refuse } from '@settee/drivers/internal'
-import type { MysqlSession } from '@settee/drivers/internal/mysql'
+import { queryCatalog, textOf, type MysqlSession } from '@settee/drivers/internal/mysql'
 import { reportsOnPreviousStatement } from '@settee/drivers/internal/mysql-statements'
 import type { Clock } from '@settee/kit/internal'
+import { quoteName } from './column-types.ts'
 import type { NamedCall } from './expressions.ts'
-
-export interface RoutineCache {
-  /** @throws SETTEE_TX_UNSUPPORTED_SQL when one of the calls may write. */
-  check(session: MysqlSession, calls: readonly NamedCall[]): Promise<void>
-}
+import { readProgram, readRoutine, readRoutineRemedy } from './read-program.ts'
+import type { StoredProgram } from './stored-program.ts'
 
 export interface RoutineCacheOptions {
-  /** How long information about a function is cached, in ms. */
+  /** How long information about a name is cached, in ms. */
   readonly ttlMs: number
   /** Maximum number of cached names. */
   readonly maxNames: number
   readonly clock: Clock
 }
 
-interface WritingFunction {
+interface StoredObject {
+  readonly type: 'FUNCTION' | 'PROCEDURE' | 'VIEW'
   readonly schema: string
   readonly name: string
-  readonly access: string
 }
 
-export function createRoutineCache(options: RoutineCacheOptions): RoutineCache {
-  const { clock, maxNames, ttlMs } = options
-  const cache = new Map<string, readonly WritingFunction[]>()
-  let expiresMs = 0
+/** The server's own views call no function that writes. */
+const systemSchemas = /^(?:information_schema|performance_schema|mysql|sys)$/i
 
-  /**
-   * Returns the functions that may write. A concurrent call may clear the cache during the query.
-   */
-  async function lookUp(
-    session: MysqlSession,
-    names: readonly string[],
-  ): Promise<readonly WritingFunction[]> {
-    if (expiresMs <= clock.monotonic() || cache.size >= maxNames) {
-      cache.clear()
-      expiresMs = clock.monotonic() + ttlMs
-    }
-    const uncachedNames = [...new Set(names)].filter((name) => !cache.has(name))
-    const cachedFunctions = names.flatMap((name) => cache.get(name) ?? [])
-    if (uncachedNames.length === 0) return cachedFunctions
-    const { rows } = await session.run(
-      'SELECT ROUTINE_SCHEMA, ROUTINE_NAME, SQL_DATA_ACCESS FROM information_schema.ROUTINES ' +
-        "WHERE ROUTINE_TYPE = 'FUNCTION' AND SQL_DATA_ACCESS IN " +
-        "('CONTAINS SQL', 'MODIFIES SQL DATA') AND ROUTINE_NAME IN " +
-        `(${uncachedNames.map(() => '?').join(', ')})`,
-      uncachedNames,
-    )
-    const loadedFunctions = rows.map(([schema, name, access]) => ({
-      schema: String(schema),
-      name: String(name),
-      access: String(access),
-    }))
-    for (const name of uncachedNames) {
-      const functions = loadedFunctions.filter((one) => hasName(one, name))
-      cache.set(name, functions)
-    }
-    return [...cachedFunctions, ...loadedFunctions]
+export class RoutineCache {
+  readonly #options: RoutineCacheOptions
+  #harmlessNames = new Set<string>()
+  /** For the calls of a plan that are all harmless: the default database with which they were checked. */
+  #harmless = new WeakMap<object, string | undefined>()
+  #expiresMs = 0
+
+  constructor(options: RoutineCacheOptions) {
+    this.#options = options
   }
 
-  return {
-    async check(session, allCalls) {
-      const calls = allCalls.filter(
-        ({ name, schema }) => schema !== undefined || !reportsOnPreviousStatement(name),
-      )
-      if (calls.length === 0) return
-      const functions = await lookUp(
-        session,
-        calls.map(({ name }) => name),
-      )
-      const database = (await session.state()).database
-      for (const call of calls) {
-        const schema = call.schema ?? database
-        const writingFunction = functions.find(
-          (one) => one.schema === schema && hasName(one, call.name),
-        )
-        if (writingFunction !== undefined) throw refuseFunction(writingFunction)
-      }
-    },
+  clear(): void {
+    this.#harmlessNames = new Set()
+    this.#harmless = new WeakMap()
+    this.#expiresMs = this.#options.clock.monotonic() + this.#options.ttlMs
+  }
+
+  /** @throws SETTEE_TX_UNSUPPORTED_SQL when one of the calls may write. */
+  async check(session: MysqlSession, calls: readonly NamedCall[] | undefined): Promise<void> {
+    if (calls === undefined) return
+    const { clock, maxNames } = this.#options
+    if (this.#expiresMs <= clock.monotonic() || this.#harmlessNames.size >= maxNames) this.clear()
+    // A concurrent call may replace both during a query.
+    const [names, harmless] = [this.#harmlessNames, this.#harmless]
+    const { database = '' } = await session.state()
+    if (harmless.get(calls) === database) return
+    for (const { isTable, name, schema } of calls) {
+      if (!isTable && schema === undefined && reportsOnPreviousStatement(name)) continue
+      const object = {
+        type: isTable ? 'VIEW' : 'FUNCTION',
+        schema: schema ?? database,
+        name,
+      } as const
+      const key = JSON.stringify(object)
+      const refusal = names.has(key) ? undefined : await judge(session, object)
+      // A refusal is not cached, because the user may remove its cause.
+      if (refusal !== undefined) throw refusal
+      names.add(key)
+    }
+    harmless.set(calls, database)
   }
 }
 
-function hasName(routine: WritingFunction, name: string): boolean {
-  return routine.name.toLowerCase() === name.toLowerCase()
+const functionSql = `SELECT 1 FROM information_schema.ROUTINES
+WHERE ROUTINE_TYPE = 'FUNCTION' AND ROUTINE_SCHEMA = ? AND ROUTINE_NAME = ?`
+const viewSql = `SELECT 1 FROM information_schema.TABLES
+WHERE TABLE_TYPE = 'VIEW' AND TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+
+/** The catalog lists neither built-in functions, nor what the server would not let this user run. */
+async function judge(session: MysqlSession, named: StoredObject): Promise<Error | undefined> {
+  const { type, schema, name } = named
+  if (type === 'VIEW' && systemSchemas.test(schema)) return undefined
+  const rows = await queryCatalog(session, type === 'VIEW' ? viewSql : functionSql, [schema, name])
+  if (rows.length === 0) return undefined
+  const pending = [{ ...named, program: await readProgram(session, type, schema, name) }]
+  const seen = new Set([describe(named)])
+  const isNew = (one: StoredObject): boolean => seen.size < seen.add(describe(one)).size
+  for (const { program, ...object } of pending) {
+    if (program === undefined) return refuseUnreadable(named, object)
+    if (program.writesTables) return refuseWriter(named, object)
+    for (const call of program.calls) {
+      const routine = { ...call, schema: call.schema ?? object.schema }
+      if (isNew(routine) && routine.schema !== 'sys')
+        pending.push({ ...routine, program: await readRoutine(session, routine.schema, call) })
+    }
+    for (const view of await findViews(session, program, object.schema)) {
+      if (isNew(view))
+        pending.push({
+          ...view,
+          program: await readProgram(session, 'VIEW', view.schema, view.name),
+        })
+    }
+  }
+  return undefined
 }
 
-function refuseFunction({ schema, name, access }: WritingFunction): Error {
+/** The views that a body may name: those in its own schema, and in a schema that it names. */
+async function findViews(
+  session: MysqlSession,
+  { names }: StoredProgram,
+  ownSchema: string,
+): Promise<readonly StoredObject[]> {
+  const list = [...new Set([...names, ownSchema])]
+  const marks = list.map(() => '?').join(', ')
+  const rows = await queryCatalog(
+    session,
+    'SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES ' +
+      `WHERE TABLE_TYPE = 'VIEW' AND TABLE_SCHEMA IN (${marks}) AND TABLE_NAME IN (${marks})`,
+    [...list, ...list],
+  )
+  return rows
+    .map((row) => ({ type: 'VIEW', schema: textOf(row[0]!)!, name: textOf(row[1]!)! }) as const)
+    .filter(({ schema }) => !systemSchemas.test(schema))
+}
+
+function describe({ type, schema, name }: StoredObject): string {
+  return `the ${type.toLowerCase()} "${schema}.${name}"`
+}
+
+function subjectOf(named: StoredObject): string {
+  return `${named.type === 'VIEW' ? 'a read' : 'a call'} of ${describe(named)}`
+}
+
+function refuseWriter(named: StoredObject, writer: StoredObject): Error {
+  const who = describe(writer) === describe(named) ? 'it' : describe(writer)
   return refuse(
-    `a call of the function "${schema}.${name}"`,
-    `it is declared ${access}, and its writes cannot be undone`,
-    'declare it READS SQL DATA or NO SQL if it writes nothing',
+    subjectOf(named),
+    `${who} writes a table, which cannot be undone`,
+    'send its statements one by one',
+  )
+}
+
+function refuseUnreadable(named: StoredObject, hidden: StoredObject): Error {
+  return refuse(
+    subjectOf(named),
+    `this user cannot read ${describe(hidden)} to see whether it writes`,
+    hidden.type === 'VIEW'
+      ? `grant the user SELECT and SHOW VIEW on ${quoteName(hidden.schema)}.*`
+      : readRoutineRemedy,
   )
 }

@@ -89,7 +89,9 @@ export function refusalOfEffect(table: Table, effect: Effect): Refusal | undefin
     if (signals === 'always' && !firesInRun)
       return refuse(`${trigger} rejects every row`, moveTriggerRemedy)
   }
-  if (!table.mayHaveHiddenCascades || !mayRemoveKey(table, effect)) return undefined
+  // The undo of an INSERT is a DELETE.
+  const removesKey = effect.event === 'INSERT' || mayRemoveKey(table, effect)
+  if (!table.mayHaveHiddenCascades || !removesKey) return undefined
   return refuse(
     'foreign keys may change rows of tables that this user cannot see',
     `grant the user the REFERENCES privilege on ${quoteName(table.schema)}.*`,

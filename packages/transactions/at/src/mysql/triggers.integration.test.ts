@@ -288,7 +288,7 @@ test('the usual forms of updated_at and version are accepted', async (t) => {
     "SET NEW.at := CONVERT_TZ(NOW(), '+00:00', '+08:00'), NEW.n = UNIX_TIMESTAMP()",
     'IF NEW.at = OLD.at THEN SET NEW.at = NOW(); END IF',
     'IF (NEW.n IS NULL OR NEW.n <= OLD.n) THEN SET NEW.n = OLD.n + 1; END IF',
-    'IF @no_triggers IS NULL THEN SET NEW.at = UTC_TIMESTAMP(); END IF',
+    'SET NEW.at = UTC_TIMESTAMP()',
     `SET NEW.at = IF(${rowChanges}, NOW(6), OLD.at), NEW.n = (OLD.n + 1)`,
     `IF ${rowChanges} THEN SET NEW.at = NOW(), NEW.n = OLD.n + 1; ELSE SET NEW.at = OLD.at; END IF`,
     `BEGIN

@@ -1,17 +1,15 @@
 /** Reads the triggers of a table, and the stored routines that they call. */
 import {
   bindNames,
-  errnoOf,
-  queryCatalog,
   textOf,
   type CatalogRows,
   type MysqlSession,
 } from '@settee/drivers/internal/mysql'
-import { isSetteeError } from '@settee/kit/internal'
 import type { StatementUndoLog } from '../undo/undo-log.ts'
 import { quoteName } from './column-types.ts'
 import { checksOf, columnsIn, columnsNamed, sourcesOf } from './constraints.ts'
-import { analyzeProgram, type RoutineCall, type StoredProgram } from './stored-program.ts'
+import { readProgram, readRoutine, readRoutineRemedy } from './read-program.ts'
+import type { StoredProgram } from './stored-program.ts'
 import type { Column, Table, Trigger } from './table.ts'
 
 export type RowEvent = StatementUndoLog['sqlType']
@@ -158,9 +156,7 @@ async function followCalls(
       const routine = await readRoutine(session, schema, call)
       if (routine === undefined) {
         const reason = `calls the ${subject}, which this user cannot read`
-        const remedy =
-          'declare it READS SQL DATA or NO SQL if it writes nothing, and grant the user the EXECUTE privilege on it'
-        return { signals, obstacle: { reason, remedy } }
+        return { signals, obstacle: { reason, remedy: readRoutineRemedy } }
       }
       programs.push({ program: routine, defaultSchema: schema })
     }
@@ -172,84 +168,3 @@ async function followCalls(
     readsClock: programs.some(({ program }) => program.readsClock),
   }
 }
-
-const routineSql = `SELECT SQL_DATA_ACCESS FROM information_schema.ROUTINES
-WHERE ROUTINE_TYPE = ? AND ROUTINE_SCHEMA = ? AND ROUTINE_NAME = ?`
-
-const builtIn: StoredProgram = {
-  writesTables: false,
-  names: [],
-  assigns: [],
-  variables: [],
-  readsClock: false,
-  signals: 'never',
-  calls: [],
-}
-
-/** If the user cannot read the routine's body, its declaration is trusted, as in routines.ts. */
-async function readRoutine(
-  session: MysqlSession,
-  schema: string,
-  call: RoutineCall,
-): Promise<StoredProgram | undefined> {
-  const [row] = await queryCatalog(session, routineSql, [call.type, schema, call.name])
-  if (row === undefined) return (await isBuiltIn(session, call)) ? builtIn : undefined
-  const program = await readProgram(session, call.type, schema, call.name)
-  const isDeclaredReadOnly = /^(?:READS|NO) SQL/.test(String(row[0]))
-  return program ?? (isDeclaredReadOnly ? { ...builtIn, signals: 'sometimes' } : undefined)
-}
-
-/** Words that are not reserved, and are followed by a parenthesis without being a function. */
-const syntaxWords = /^(?:against|any|bit|columns|datetime|do|enum|nchar|nvarchar|some|text|until)$/i
-
-/** MariaDB recognises their constructors only by the right number of arguments. */
-const geometryTypes = /^(?:(?:multi)?(?:point|linestring|polygon)|geometrycollection)$/i
-
-/**
- * The catalog lists neither built-in functions nor those that the user has no privilege on. The
- * server tells them apart when it prepares a call, which does not run the function.
- */
-async function isBuiltIn(
-  session: MysqlSession,
-  { type, schema, name }: RoutineCall,
-): Promise<boolean> {
-  if (type === 'PROCEDURE' || schema !== undefined || !/^\w+$/.test(name)) return false
-  if (syntaxWords.test(name) || geometryTypes.test(name)) return true
-  try {
-    await session.run(`PREPARE settee_call FROM 'SELECT ${name}()'`)
-    await session.run('DEALLOCATE PREPARE settee_call')
-    return true
-  } catch (error) {
-    if (errnoOf(error) === undefined) throw error
-    return wrongArgumentErrors.has(errnoOf(error)!)
-  }
-}
-
-/** A syntax error, and a wrong number of arguments for a built-in function. */
-const wrongArgumentErrors: ReadonlySet<number> = new Set([1064, 1582])
-
-/**
- * Uses SHOW CREATE, because information_schema drops the escapes of a body's strings.
- * @returns undefined if the user may not read the body, or the lexer cannot.
- */
-async function readProgram(
-  session: MysqlSession,
-  type: string,
-  schema: string,
-  name: string,
-): Promise<StoredProgram | undefined> {
-  try {
-    const { rows } = await session.run(
-      `SHOW CREATE ${type} ${quoteName(schema)}.${quoteName(name)}`,
-    )
-    const [, sqlMode = '', definition] = rows[0]!.map(textOf)
-    return definition ? analyzeProgram(definition, sqlMode) : undefined
-  } catch (error) {
-    const isLexerError = isSetteeError(error) && error.code.startsWith('SETTEE_SQL_')
-    if (isLexerError || privilegeErrors.has(errnoOf(error) ?? 0)) return undefined
-    throw error
-  }
-}
-
-/** Access denied, to a table or for want of a privilege, and a routine that is hidden. */
-const privilegeErrors: ReadonlySet<number> = new Set([1142, 1227, 1305])

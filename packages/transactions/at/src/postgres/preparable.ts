@@ -34,7 +34,10 @@ export function lookupColumnsOf({ kind, node }: StatementNode): readonly string[
 
 /** The signature of a function that is not built in can change. */
 function isStable(node: object): boolean {
-  return !hasUnstablePart(node) && callsOf(node).every(({ name }) => repeatableFunctions.has(name))
+  return (
+    !hasUnstablePart(node) &&
+    callsOf(node).every((one) => one.isIndirect || repeatableFunctions.has(one.name))
+  )
 }
 
 function hasUnstablePart(node: unknown): boolean {

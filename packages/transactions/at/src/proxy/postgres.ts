@@ -1,10 +1,11 @@
-/** AT mode for a proxy, which speaks PostgreSQL's protocol on connections of its own. */
+/** AT mode for a proxy, which speaks PostgreSQL's protocol on connections of its own, and for XA mode. */
 import type { ClientMode, PgClient, PgPool } from '@settee/drivers/internal/postgres'
 import type { Resource } from '@settee/tx/internal/resource'
 import { withoutIdentity } from '../database-resource.ts'
 import { AtClient } from '../postgres/at-client.ts'
 import { openPostgresDatabase, type PostgresOptions } from '../postgres/postgres-resource.ts'
 
+export { openPostgresXaGuard, type PostgresXaGuard } from '../postgres/xa-guard.ts'
 export type { PostgresOptions }
 
 export interface ProxiedPostgres {

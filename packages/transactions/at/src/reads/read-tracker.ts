@@ -145,7 +145,8 @@ export class ReadTracker<Session> {
     sources: readonly Source[],
   ): Promise<readonly BoundRead[]> {
     const { readSetOf, resourceId, clock } = this.#options
-    const readSet = sources.length + plan.calls.length > 0 ? readSetOf?.(xid) : undefined
+    const mayRead = sources.length > 0 || plan.calls.some((call) => !('isIndirect' in call))
+    const readSet = mayRead ? readSetOf?.(xid) : undefined
     if (readSet === undefined) return []
     const rows: [ReadRows, Source?, (ReadTable | undefined)?][] = []
     for (const source of sources) {

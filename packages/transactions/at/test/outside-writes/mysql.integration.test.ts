@@ -49,6 +49,23 @@ test('mysql2: a prepared statement that has waited runs again with its parameter
   }
 })
 
+test('mysql2: a change that the server finishes after its timeout is not committed', async () => {
+  await using bank = await openBank(openMysql2, {})
+  await bank.reset()
+  const [blocker, client] = [await lastPool.getConnection(), await lastPool.getConnection()]
+  await blocker.query('DO GET_LOCK(DATABASE(), 0)')
+  const purchase = bank.tx.run({ name: 'purchase' }, async () => {
+    await client.query('BEGIN')
+    const sql = 'UPDATE account SET money = GET_LOCK(DATABASE(), 60) WHERE id = 1'
+    await assert.rejects(client.query({ sql, timeout: 20 }), /timeout/)
+    await bank.tx.outside(() => blocker.query('DO RELEASE_LOCK(DATABASE())'))
+    await client.query('COMMIT')
+  })
+  await assert.rejects(purchase, /timeout/)
+  for (const one of [blocker, client]) one.release()
+  assert.equal(await bank.read(), '1:100 2:100')
+})
+
 test('mysql2: LOAD DATA LOCAL waits for the branches of its table', async () => {
   await using bank = await openBank(openMysql2, {})
   await bank.reset()

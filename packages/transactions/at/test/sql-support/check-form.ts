@@ -10,7 +10,6 @@ import type {
   PassingCell,
   RefusedCell,
   UndoneCell,
-  UnnoticedCell,
 } from '../../src/forms/form.ts'
 import type { FormDatabase } from './form-database.ts'
 
@@ -30,8 +29,6 @@ export async function checkForm(
       return checkPassing(database, cell)
     case 'failing':
       return checkFailing(database, cell)
-    case 'unnoticed':
-      return checkUnnoticed(database, cell)
     case 'refused':
       return checkRefused(database, cell)
     case 'absent':
@@ -115,20 +112,6 @@ async function checkFailing(database: FormDatabase, { steps }: FailingCell): Pro
     running.then(() => assert.fail('it ran'), messageOf)
   const inside = coordinator.within(coordinator.begin(), () => database.run('at', steps))
   assert.equal(await errorOf(inside), await errorOf(database.run('twin', steps)))
-}
-
-/** Fails as soon as the gap is closed, so that the page stops warning about it. */
-async function checkUnnoticed(database: FormDatabase, { steps }: UnnoticedCell): Promise<void> {
-  const { coordinator } = database
-  const start = await database.dump('at')
-  const xid = coordinator.begin()
-  await coordinator.within(xid, () => database.run('at', steps))
-  await coordinator.rollback(xid)
-  assert.notDeepEqual(
-    await database.dump('at'),
-    start,
-    'it is now undone: update the documentation',
-  )
 }
 
 async function checkRefused(

@@ -31,7 +31,6 @@ these reasons. [Schemas in AT mode](data/at-schemas.md) has the rules for cascad
 - **undone with capture**: the statement is undone if the database has the
   [capture triggers](data/at-schemas.md#capture-triggers).
 - **refused**: the statement fails. The cell has the reason and the remedy from the error message.
-- **runs, is not undone**: AT mode does not notice these writes, so **they stay after a rollback**.
 - **–**: the database has no such feature.
 
 PostgreSQL before 18 cannot return the rows as they were before a change. On those versions \`MERGE\`,
@@ -112,8 +111,6 @@ function describe(cell: Cell): string {
       return 'runs'
     case 'failing':
       return 'fails with the error of the server'
-    case 'unnoticed':
-      return '**runs, is not undone**'
     case 'refused':
       return `${cell.needsCapture ? 'undone with capture; otherwise refused' : 'refused'}: ${[cell.why, cell.instead].filter((part) => part !== undefined).join('; ')}`
     case 'absent':

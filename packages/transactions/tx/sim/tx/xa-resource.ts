@@ -21,7 +21,12 @@ const endingOf = (row: Row | undefined) => (row?.kind === 'proof' ? row.ending :
 
 export function addXaResource(resources: ResourceHost, place: Place): RunLeg {
   const resourceId = `xa-${place.database.name}`
-  const resource = new XaResource(databaseAt(place), { ...resources, resourceId, proofDays: 7 })
+  const resource = new XaResource(databaseAt(place), {
+    ...resources,
+    resourceId,
+    proofDays: 7,
+    isFinished: async () => false,
+  })
   resources.add(resource)
   return async (xid, delta) => {
     const prepare = (branch: XaBranch) =>
@@ -87,7 +92,8 @@ function databaseAt(place: Place): XaDatabase {
     // This model has no orphan watch that cleans up after the protocol, and proof rows never
     // expire.
     listPrepared: async () => [],
-    forget: async () => 0,
+    listExpired: async () => [],
+    forget: async () => {},
     close: async () => {},
   }
 }

@@ -6,7 +6,14 @@
  *     a standalone change          the same around it
  *     a standalone SELECT          in a read-only transaction; as a change if that fails
  */
-import { inDriver, otherTransaction, refuse, watchStatement } from '@settee/drivers/internal'
+import { isDriverTimeout, type MysqlXaGuard } from '@settee/at/internal/proxy/mysql'
+import {
+  inDriver,
+  otherTransaction,
+  refuse,
+  watchStatement,
+  type Conflict,
+} from '@settee/drivers/internal'
 import {
   errnoOf,
   rollbackSql,
@@ -18,13 +25,20 @@ import { modeOf } from '@settee/drivers/internal/mysql-statements'
 import { causesOf } from '@settee/kit/internal'
 import type { MysqlMode } from '@settee/sql/internal/mysql'
 import type { XaBranch, XaWork } from '../database.ts'
-import { translateLockTimeout, globalXid, type XaEnvironment } from '../environment.ts'
+import {
+  translateLockTimeout,
+  globalXid,
+  isOutsideWrite,
+  type LockCheck,
+  type XaEnvironment,
+} from '../environment.ts'
 import { Errno, isLocked, mayHaveRolledBack, type MysqlDatabase } from './database.ts'
 import type { EngineCheck } from './engines.ts'
 import { refuseAutocommit, type Plan } from './plan.ts'
 
 export interface MysqlEnvironment extends XaEnvironment {
   readonly database: MysqlDatabase
+  readonly guard: MysqlXaGuard
   readonly planOf: (text: string, mode: MysqlMode) => Plan
   readonly checkEngines: EngineCheck
 }
@@ -33,9 +47,10 @@ interface LocalTransaction {
   readonly xid: string
   /** Absent for a read-only transaction. */
   readonly started?: { readonly branch: XaBranch; readonly work: XaWork }
-  /** An error after which the server may have rolled back the whole transaction. */
+  /** An error after which it is unknown what the transaction contains. */
   failure?: Error
   hasRun?: boolean
+  lockCheck?: LockCheck | undefined
 }
 
 /** A no-op that replaces an intercepted statement, so that the caller gets a driver result. */
@@ -44,11 +59,14 @@ const noOpStatement = { sql: 'DO 0', values: [] }
 export class XaConnection implements AtConnection {
   readonly #environment: MysqlEnvironment
   readonly #session: ApplicationSession
+  /** Runs a statement that is checked against the locks of AT mode. */
+  readonly #runGuarded: (call: StatementCall) => Promise<void>
   #localTransaction: LocalTransaction | undefined
 
   constructor(environment: MysqlEnvironment, session: ApplicationSession) {
     this.#environment = environment
     this.#session = session
+    this.#runGuarded = environment.guard.openConnection(session)
   }
 
   get isOpen(): boolean {
@@ -90,7 +108,8 @@ export class XaConnection implements AtConnection {
   async #handle(call: StatementCall): Promise<unknown> {
     const xid = globalXid(call.xid)
     const localTransaction = this.#localTransaction
-    if (xid === undefined && localTransaction === undefined) return call.run()
+    if (xid === undefined && localTransaction === undefined)
+      return isOutsideWrite(call.xid) ? this.#runGuarded(call) : call.run()
     const state = await this.#session.state()
     const plan = this.#environment.planOf(call.sql, modeOf(state))
     const { kind, question } = plan
@@ -101,7 +120,7 @@ export class XaConnection implements AtConnection {
         'run it before COMMIT',
       )
     }
-    await this.#environment.checkEngines(this.#session, plan.tables)
+    await this.#environment.checkEngines(this.#session, plan)
     if (localTransaction !== undefined) return this.#runInTransaction(localTransaction, call, kind)
     if (kind === 'pass' || kind === 'commit' || kind === 'rollback') return call.run()
     if (state.isInTransaction) throw otherTransaction(undefined, xid)
@@ -115,15 +134,23 @@ export class XaConnection implements AtConnection {
       return (this.#localTransaction = { xid })
     }
     if (kind === 'read' && (await this.#runReadOnly(call))) return undefined
-    const localTransaction = (this.#localTransaction = await this.#begin(xid))
-    if (kind === 'begin') return call.run(noOpStatement)
+    if (kind !== 'begin') return this.#runStandalone(xid, call)
+    this.#localTransaction = await this.#begin(xid)
+    return call.run(noOpStatement)
+  }
+
+  async #runStandalone(xid: string, call: StatementCall, lockCheck?: LockCheck): Promise<void> {
+    const localTransaction = (this.#localTransaction = { ...(await this.#begin(xid)), lockCheck })
+    // It may have to run again.
+    call.buffer()
     try {
       await this.#run(localTransaction, call)
     } catch (error) {
       if (this.isOpen) await this.#rollBack(true)
       throw error
     }
-    return this.#commit(localTransaction)
+    const conflict = await this.#commit(localTransaction)
+    if (conflict !== undefined) await this.#runStandalone(xid, call, 'eachStatement')
   }
 
   /**
@@ -177,27 +204,56 @@ export class XaConnection implements AtConnection {
     // Run the no-op first, because the application's COMMIT must not fail after its branch is
     // prepared.
     await call.run(noOpStatement)
-    return kind === 'commit' ? this.#commit(localTransaction) : this.#rollBack(true)
+    if (kind === 'rollback') return this.#rollBack(true)
+    const conflict = await this.#commit(localTransaction)
+    if (conflict !== undefined) throw this.#environment.guard.failByConflict(conflict)
+    return undefined
   }
 
   async #run(localTransaction: LocalTransaction, call: StatementCall): Promise<unknown> {
     if (localTransaction.failure !== undefined) throw localTransaction.failure
     localTransaction.hasRun = true
     try {
-      return await translateLockTimeout(this.#environment, isLocked, () =>
-        inDriver(() => call.run()),
+      const isGuarded = await this.#needsGuard(localTransaction, call)
+      return await translateLockTimeout<unknown>(this.#environment, isLocked, () =>
+        isGuarded ? this.#runGuarded(call) : inDriver(() => call.run()),
       )
     } catch (error) {
-      if (causesOf(error).some(mayHaveRolledBack)) localTransaction.failure = error as Error
+      if (causesOf(error).some((one) => mayHaveRolledBack(one) || isDriverTimeout(one)))
+        localTransaction.failure = error as Error
       throw error
     }
   }
 
-  #commit({ started: startedBranch, failure }: LocalTransaction): Promise<void> {
-    if (startedBranch === undefined) return this.#rollBack(true)
+  async #needsGuard(local: LocalTransaction, { sql }: StatementCall): Promise<boolean> {
+    const { guard } = this.#environment
+    if (local.started === undefined || guard.outsideWrites.xidOf(sql) === undefined) return false
+    local.lockCheck ??= (await guard.hasUndoLogs(this.#session)) ? 'eachStatement' : new Set()
+    if (local.lockCheck === 'eachStatement') return true
+    local.lockCheck.add(sql)
+    return false
+  }
+
+  /** @returns the conflict with AT mode for which it has rolled back instead. */
+  async #commit(localTransaction: LocalTransaction): Promise<Conflict | undefined> {
+    const { started, lockCheck } = localTransaction
+    let { failure } = localTransaction
+    let conflict: Conflict | undefined
+    if (lockCheck instanceof Set && failure === undefined) {
+      try {
+        conflict = await this.#environment.guard.findConflict(this.#session, lockCheck)
+      } catch (error) {
+        failure = error as Error
+      }
+    }
+    if (started === undefined || conflict !== undefined) {
+      await this.#rollBack(true)
+      return conflict
+    }
     this.#localTransaction = undefined
-    const { branch, work } = startedBranch
+    const { branch, work } = started
     const failingWork = { ...work, prepare: () => Promise.reject(failure) }
-    return this.#environment.resource.prepare(branch, failure === undefined ? work : failingWork)
+    await this.#environment.resource.prepare(branch, failure === undefined ? work : failingWork)
+    return undefined
   }
 }

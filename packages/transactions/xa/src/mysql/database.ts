@@ -17,7 +17,7 @@ import {
   type MysqlSource,
 } from '@settee/drivers/internal/mysql'
 import { txError } from '@settee/tx/internal/resource'
-import type { Ending, PreparedBranch, XaBranch, XaDatabase, XaWork } from '../database.ts'
+import type { Ending, PreparedBranch, ProofRow, XaBranch, XaDatabase, XaWork } from '../database.ts'
 import { claimWaitMs, keepSuccess, phaseTwoConnectionCount } from '../environment.ts'
 import { decodeGid, decodeXid, encodeXid, isAlias } from '../identifier.ts'
 import { aliasRowIdOf, aliasRowSql, parseEnding, insertRow, isProofRowSql } from '../proof-row.ts'
@@ -271,16 +271,18 @@ export class MysqlDatabase implements XaDatabase {
   /**
    * Deletes by primary key, because a scanning DELETE would block on the rows of prepared branches.
    */
-  async forget(days: number, limit: number): Promise<number> {
-    const expiredCondition = `created_at < ${now} - INTERVAL ${days} DAY AND ${isProofRowSql} LIMIT ${limit}`
+  async listExpired(days: number, limit: number, offset: number): Promise<readonly ProofRow[]> {
     const rows = await this.#select(
       'READ COMMITTED',
-      `SELECT id FROM ${this.#table} WHERE ${expiredCondition}`,
+      `SELECT id, name FROM ${this.#table} WHERE created_at < ${now} - INTERVAL ${days} DAY ` +
+        `AND ${isProofRowSql} ORDER BY created_at LIMIT ${limit} OFFSET ${offset}`,
     )
-    if (rows.length === 0) return 0
-    const sql = `DELETE b FROM ${this.#table} b FORCE INDEX (PRIMARY) WHERE id IN (${rows.map(() => '?').join()})`
-    await withSession(this.#phaseTwoConnections, (session) => session.run(sql, rows.flat()))
-    return rows.length
+    return rows.map(([id, name]) => ({ id: String(id), name: String(name) }))
+  }
+
+  async forget(ids: readonly string[]): Promise<void> {
+    const sql = `DELETE b FROM ${this.#table} b FORCE INDEX (PRIMARY) WHERE id IN (${ids.map(() => '?').join()})`
+    await withSession(this.#phaseTwoConnections, (session) => session.run(sql, [...ids]))
   }
 
   async close(): Promise<void> {

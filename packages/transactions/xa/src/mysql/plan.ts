@@ -24,13 +24,16 @@ export interface Plan {
    * `ROW_COUNT()`.
    */
   readonly question?: string | undefined
+  /** The words of a `read` or `write` statement, in lower case. */
+  readonly words?: () => readonly string[]
 }
 
 /** @throws SETTEE_TX_UNSUPPORTED_SQL. */
 export function planStatements(text: string, mode: MysqlMode): Plan {
   const statements = parseStatements(text, mode)
   const plans = statements.map((statement) => planStatement(statement, text))
-  if (plans.length === 1) return plans[0]!
+  const words = (): readonly string[] => wordsOf(text)
+  if (plans.length === 1) return { ...plans[0]!, words }
   if (statements.some(({ kind }) => kind === 'transaction' || kind === 'use')) {
     const subject = 'a multi-statement string with USE or transaction control'
     throw refuse(
@@ -40,7 +43,7 @@ export function planStatements(text: string, mode: MysqlMode): Plan {
     )
   }
   const kind = plans.every((plan) => plan.kind === 'pass') ? 'pass' : 'write'
-  return { kind, tables: plans.flatMap(({ tables }) => tables) }
+  return { kind, tables: plans.flatMap(({ tables }) => tables), words }
 }
 
 function planStatement(statement: MysqlStatement, text: string): Plan {
@@ -70,6 +73,11 @@ function findChangedTables(statement: MysqlStatement): readonly TableName[] {
     if (node.kind === 'namedTable') tables.push((node as unknown as { name: TableName }).name)
   })
   return tables
+}
+
+export function wordsOf(text: string): readonly string[] {
+  const words = text.toLowerCase().matchAll(/`([^`]+)`|[\w$\u0080-\uffff]+/g)
+  return Array.from(words, ([word, quoted]) => quoted ?? word)
 }
 
 export function refuseAutocommit(): Error {

@@ -6,7 +6,8 @@
  *     BEGIN … COMMIT            BEGIN … register, INSERT proof, PREPARE TRANSACTION
  *     a standalone statement    the same around it
  */
-import { otherTransaction, refuse } from '@settee/drivers/internal'
+import type { PostgresXaGuard } from '@settee/at/internal/proxy/postgres'
+import { otherTransaction, outsideXid, refuse, type Conflict } from '@settee/drivers/internal'
 import {
   refuseOnPool,
   sqlState,
@@ -19,12 +20,19 @@ import {
 } from '@settee/drivers/internal/postgres'
 import { currentContext, trackWork } from '@settee/kit/internal'
 import type { ResourceHost } from '@settee/tx/internal/resource'
-import { translateLockTimeout, globalXid, type XaEnvironment } from '../environment.ts'
+import {
+  translateLockTimeout,
+  globalXid,
+  isOutsideWrite,
+  type LockCheck,
+  type XaEnvironment,
+} from '../environment.ts'
 import { isLocked, type PostgresDatabase } from './database.ts'
 import type { Plan, Planner } from './plan.ts'
 
 export interface PostgresEnvironment extends XaEnvironment, Pick<ResourceHost, 'holdCommit'> {
   readonly database: PostgresDatabase
+  readonly guard: PostgresXaGuard
   readonly planOf: Planner
 }
 
@@ -32,6 +40,7 @@ interface LocalTransaction {
   readonly xid: string
   /** If false, COMMIT first asks the server whether the transaction has written anything. */
   hasWritten: boolean
+  lockCheck?: LockCheck | undefined
   /**
    * Until this is called, the global transaction cannot commit, although the coordinator has no
    * branch yet.
@@ -46,32 +55,35 @@ export class XaClient implements ClientMode {
   readonly watch: XaEnvironment['watch']
   readonly #environment: PostgresEnvironment
   readonly #session: PgClient
+  /** Runs the statements that are checked against the locks of AT mode. */
+  readonly #guarded: ClientMode
   #localTransaction: LocalTransaction | undefined
 
   constructor(environment: PostgresEnvironment, session: PgClient) {
     this.watch = environment.watch
     this.#environment = environment
     this.#session = session
+    this.#guarded = environment.guard.openClient(session)
   }
 
   get isOpen(): boolean {
     return this.#localTransaction !== undefined
   }
 
-  planOf(text: string): Promise<Plan> {
+  planOf(text: string, xid?: string): ReturnType<ClientMode['planOf']> {
+    if (isOutsideWrite(xid) && !this.isOpen) return this.#guarded.planOf(text, outsideXid)
     return this.#environment.planOf(this.#session, text)
   }
 
   async handle(
     query: PgQuery,
     contextXid: string | undefined,
-    {
-      isPooled = false,
-      plan: cachedPlan,
-    }: { readonly isPooled?: boolean; readonly plan?: Plan } = {},
+    options: Parameters<ClientMode['handle']>[2] = {},
   ): Promise<Handled> {
+    if (isOutsideWrite(contextXid) && !this.isOpen)
+      return this.#guarded.handle(query, outsideXid, options)
     const xid = globalXid(contextXid)
-    const plan = cachedPlan ?? (await this.planOf(query.text))
+    const plan = (options.plan ?? (await this.planOf(query.text))) as Plan
     const { kind } = plan
     if (query.binary === true && xid !== undefined) {
       throw refuse(
@@ -85,7 +97,7 @@ export class XaClient implements ClientMode {
     if (xid === undefined || kind === 'PASS') return undefined
     if (kind === 'READ' || kind === 'WRITE' || kind === 'MANY')
       return { result: await this.#runStandalone(query, plan, xid) }
-    if (isPooled) throw refuseOnPool(kind)
+    if (options.isPooled === true) throw refuseOnPool(kind)
     if (kind !== 'BEGIN') return undefined
     const result = await this.#begin(query.text, xid)
     const { holdCommit, resourceId } = this.#environment
@@ -100,10 +112,15 @@ export class XaClient implements ClientMode {
   async checkReads(text: unknown, contextXid: string | undefined): Promise<void> {
     const xid = globalXid(contextXid)
     const openXid = this.#localTransaction?.xid
-    if (openXid === undefined && xid === undefined) return
+    if (openXid === undefined && xid === undefined)
+      return this.#guarded.checkReads(text, outsideXid)
     if (openXid !== undefined && openXid !== xid) throw otherTransaction(openXid, xid)
     const kind = typeof text === 'string' ? (await this.planOf(text)).kind : undefined
-    if (openXid !== undefined && (kind === 'READ' || kind === 'WRITE')) return
+    if (openXid !== undefined && (kind === 'READ' || kind === 'WRITE')) {
+      await this.#environment.guard.checkEscapes(this.#session, text as string)
+      if (kind === 'WRITE') await this.#guarded.checkReads(text, outsideXid)
+      return
+    }
     throw refuse(
       'a cursor or stream',
       'it would commit by itself',
@@ -125,14 +142,19 @@ export class XaClient implements ClientMode {
     }
   }
 
-  async #runStandalone(query: PgQuery, plan: Plan, xid: string): Promise<PgResult> {
+  async #runStandalone(
+    query: PgQuery,
+    plan: Plan,
+    xid: string,
+    lockCheck?: LockCheck,
+  ): Promise<PgResult> {
     await this.#begin('BEGIN', xid)
-    const localTransaction = { xid, hasWritten: false }
+    const localTransaction = { xid, hasWritten: false, lockCheck }
     const result = await this.#runInTransaction(localTransaction, query, plan, xid).catch(
       this.#discardAndRethrow,
     )
-    await this.#commit(localTransaction)
-    return result
+    const conflict = await this.#commit(localTransaction)
+    return conflict === undefined ? result : this.#runStandalone(query, plan, xid, 'eachStatement')
   }
 
   async #runInTransaction(
@@ -150,12 +172,16 @@ export class XaClient implements ClientMode {
     }
     if (kind === 'ROLLBACK') localTransaction.release?.()
     if (kind === 'COMMIT') {
-      await this.#commit(localTransaction)
+      const conflict = await this.#commit(localTransaction)
       localTransaction.release?.()
+      if (conflict !== undefined) throw this.#environment.guard.failByConflict(conflict)
       return { command: 'COMMIT', rowCount: null, rows: [], fields: [] }
     }
     localTransaction.hasWritten ||= kind === 'WRITE'
     return translateLockTimeout(this.#environment, isLocked, async () => {
+      const mayWrite = kind === 'READ' || kind === 'WRITE' || kind === 'MANY'
+      const guarded = mayWrite ? await this.#runGuarded(localTransaction, query) : undefined
+      if (guarded !== undefined) return guarded
       if (plan.kind !== 'MANY') return this.#session.query(query)
       const results = []
       for (const text of plan.texts) results.push(await this.#session.query({ ...query, text }))
@@ -164,12 +190,27 @@ export class XaClient implements ClientMode {
     })
   }
 
-  async #commit({ xid, hasWritten }: LocalTransaction): Promise<void> {
+  /** Returns undefined if the statement can run unchanged. */
+  async #runGuarded(local: LocalTransaction, query: PgQuery): Promise<PgResult | undefined> {
+    const { guard } = this.#environment
+    await guard.checkEscapes(this.#session, query.text)
+    if (guard.outsideWrites.xidOf(query.text) === undefined) return undefined
+    local.lockCheck ??= (await guard.hasUndoLogs(this.#session)) ? 'eachStatement' : new Set()
+    if (local.lockCheck !== 'eachStatement') return undefined
+    const handled = await this.#guarded.handle(query, outsideXid)
+    if (handled !== undefined && 'conflict' in handled) throw handled.conflict.error
+    return handled?.result
+  }
+
+  /** @returns the conflict with AT mode for which it has rolled back instead. */
+  async #commit({ xid, hasWritten, lockCheck }: LocalTransaction): Promise<Conflict | undefined> {
     const { database, resource } = this.#environment
     if (!hasWritten && (await this.#isReadOnly().catch(this.#discardAndRethrow))) {
       await this.#session.query({ text: 'COMMIT' })
-      return
+      return undefined
     }
+    const conflict = await this.#findConflict(lockCheck).catch(this.#discardAndRethrow)
+    if (conflict !== undefined) return this.#discard().then(() => conflict)
     // A failed transaction cannot be read or prepared, but its branch must prevent the commit.
     const readStamp = () =>
       Promise.resolve(database.identity.stampOf(this.#session, this.#session)).catch(
@@ -182,6 +223,18 @@ export class XaClient implements ClientMode {
     const prepare = (): Promise<boolean> =>
       database.prepare((text) => this.#session.query({ text }), branch)
     await resource.prepare(branch, { prepare, discard: this.#discard })
+    return undefined
+  }
+
+  async #findConflict(lockCheck: LockCheck | undefined): Promise<Conflict | undefined> {
+    if (!(lockCheck instanceof Set)) return undefined
+    try {
+      return await this.#environment.guard.findConflict(this.#session, [])
+    } catch (error) {
+      // Its PREPARE fails too, and then prevents the global commit.
+      if (sqlState(error) === inFailedTransaction) return undefined
+      throw error
+    }
   }
 
   /**

@@ -12,7 +12,7 @@ import {
   type PgPool,
 } from '@settee/drivers/internal/postgres'
 import { txError } from '@settee/tx/internal/resource'
-import type { Ending, PreparedBranch, XaBranch, XaDatabase } from '../database.ts'
+import type { Ending, PreparedBranch, ProofRow, XaBranch, XaDatabase } from '../database.ts'
 import { claimWaitMs, keepSuccess, phaseTwoConnectionCount } from '../environment.ts'
 import { decodeGid, encodeGid } from '../identifier.ts'
 import { parseEnding, insertRow, isProofRowSql, selectRow, tableMissing } from '../proof-row.ts'
@@ -149,11 +149,16 @@ export class PostgresDatabase implements XaDatabase {
     })
   }
 
-  async forget(days: number, limit: number): Promise<number> {
-    const table = await this.ready()
-    const expiredCondition = `created_at < ${now} - interval '${days} days' AND ${isProofRowSql} LIMIT ${limit}`
-    const text = `DELETE FROM ${table} WHERE id IN (SELECT id FROM ${table} WHERE ${expiredCondition})`
-    return (await this.#pool.query({ text })).rowCount ?? 0
+  async listExpired(days: number, limit: number, offset: number): Promise<readonly ProofRow[]> {
+    const text =
+      `SELECT id, name FROM ${await this.ready()} WHERE created_at < ${now} - interval '${days} days' ` +
+      `AND ${isProofRowSql} ORDER BY created_at LIMIT ${limit} OFFSET ${offset}`
+    return (await queryRows(this.#pool, text)).map(([id, name]) => ({ id: id!, name: name! }))
+  }
+
+  async forget(ids: readonly string[]): Promise<void> {
+    const text = `DELETE FROM ${await this.ready()} WHERE id = ANY ($1)`
+    await this.#pool.query({ text, values: [ids] })
   }
 }
 

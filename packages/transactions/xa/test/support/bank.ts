@@ -2,6 +2,8 @@
  * A PostgreSQL or MySQL server with accounts, accessed both as the application and as an
  * administrator.
  */
+import { at as atMysql, mysqlUndoLogDdl } from '@settee/at/mysql'
+import { at as atPostgres, postgresUndoLogDdl } from '@settee/at/postgres'
 import { startMysqlFamily, type DatabaseServer } from '@settee/databases/mysql-flavour'
 import { startPostgres } from '@settee/databases/postgres'
 import { sleep } from '@settee/kit'
@@ -14,7 +16,7 @@ import { encodeGid, encodeXid } from '../../src/identifier.ts'
 import { xa as xaMysql } from '../../src/mysql.ts'
 import { xa as xaPostgres, type XaOptions } from '../../src/postgres.ts'
 
-export type Query = (sql: string) => Promise<Record<string, unknown>[]>
+export type Query = (sql: string, timeoutMs?: number) => Promise<Record<string, unknown>[]>
 
 export interface TestPool {
   readonly query: Query
@@ -27,6 +29,8 @@ export interface Bank {
   /** Bypasses XA mode. */
   readonly query: Query
   open(host: TransactionHost, pool: { port: number; size: number }, options?: XaOptions): TestPool
+  /** Creates the undo table, and opens a pool in AT mode. */
+  openAt(host: TransactionHost): Promise<Omit<TestPool, 'connect'>>
   countPrepared(): Promise<number>
   endByHand(verb: 'COMMIT' | 'ROLLBACK', branch: XaBranch): Promise<unknown>
   /**
@@ -47,8 +51,8 @@ export async function startPostgresBank(): Promise<Bank> {
   const login = { host, port, user, password, database: 'postgres' }
   const queryOf =
     (on: pg.Pool | pg.PoolClient): Query =>
-    async (sql) =>
-      (await on.query<Record<string, unknown>>(sql)).rows
+    async (text, timeoutMs) =>
+      (await on.query({ text, query_timeout: timeoutMs } as pg.QueryConfig)).rows
   const plain = new pg.Pool(login).on('error', ignore)
   const query = queryOf(plain)
   await query(`${accounts}; ${postgresBarrierDdl()}`)
@@ -64,6 +68,11 @@ export async function startPostgresBank(): Promise<Bank> {
           pool.connect().then((one) => ({ query: queryOf(one), release: () => one.release() })),
         end: () => pool.end(),
       }
+    },
+    async openAt(tx) {
+      await query(postgresUndoLogDdl())
+      const pool = atPostgres(tx, new pg.Pool(login), { resourceId: 'bank' })
+      return { query: queryOf(pool), end: () => pool.end() }
     },
     countPrepared: async () => (await query('TABLE pg_prepared_xacts')).length,
     endByHand: (verb, branch) => query(`${verb} PREPARED '${encodeGid(branch)}'`),
@@ -84,8 +93,8 @@ export async function startMysqlBank(
   const login = { host, port, user, password, database: 'bank', multipleStatements: true }
   const queryOf =
     (on: mysql.Connection): Query =>
-    async (sql) =>
-      (await on.query<mysql.RowDataPacket[]>(sql))[0]
+    async (sql, timeout) =>
+      (await on.query<mysql.RowDataPacket[]>({ sql, timeout }))[0]
   const administration = outsideTransactions(mysql)
   let plain = await administration.createConnection({ ...login, database: 'mysql' })
   const query: Query = (sql) => queryOf(plain)(sql)
@@ -107,6 +116,11 @@ export async function startMysqlBank(
             .then((one) => ({ query: queryOf(one), release: () => one.release() })),
         end: () => pool.end(),
       }
+    },
+    async openAt(tx) {
+      await query(mysqlUndoLogDdl())
+      const pool = atMysql(tx, mysql.createPool(login), { resourceId: 'bank' })
+      return { query: queryOf(pool), end: () => pool.end() }
     },
     countPrepared: async () => (await query('XA RECOVER')).length,
     endByHand: (verb, branch) => query(`XA ${verb} ${encodeXid(branch)}`),

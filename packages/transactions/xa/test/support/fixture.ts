@@ -63,7 +63,8 @@ export class Fixture {
     }
     const add = (resource: Resource): void => tx.resources.add((this.resource = resource))
     // Simulates a called service, where only the coordinator can prevent a partial commit.
-    const host = { resources: { ...tx.resources, port, add, holdCommit: () => undefined } }
+    const resources = { ...tx.resources, port, add, holdCommit: () => undefined }
+    const host = { resources, status: (xid: string) => tx.status(xid) }
     const options = { resourceId, lockWaitMs: 200 }
     const pool = (this.pool = this.bank.open(host, { port: this.relay.port, size: 1 }, options))
     this.#stops.push(

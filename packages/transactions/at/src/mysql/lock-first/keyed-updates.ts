@@ -66,7 +66,7 @@ export class KeyedUpdates {
     const { plan, values } = step
     if (plan.kind !== 'UPDATE' || plan.equalities === undefined || !step.isWhole) return undefined
     if (!isSuitable(state) || !this.#session.batcher || !lockFirst?.isOffered(xid)) return undefined
-    if (plan.calls.length > 0) await routines.check(this.#session, plan.calls)
+    await routines.check(this.#session, plan.names)
     const { name, schema } = plan.tables[0]!
     const table = await tables.byName(this.#session, name, schema)
     if (table !== undefined && isOutsideTable(this.#environment, table)) return undefined

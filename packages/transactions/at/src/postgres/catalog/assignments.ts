@@ -3,10 +3,12 @@
  * trigger again, and the class says whether a field may keep the value that it then gets:
  *
  * ```
- * stamped       the time or a counter, whatever the row holds    keeps it
- * derived       a function of the new row                        keeps it if triggers cannot be turned off
+ * stamped       the current time or a counter, unconditionally   keeps it
+ * derived       a built-in function of the new row               keeps it if triggers cannot be turned off
  * transformed   everything else                                  must get its earlier value
  * ```
+ *
+ * The patterns list what is safe, so that an unknown form is restored.
  */
 
 export interface Assignments {
@@ -20,7 +22,7 @@ export interface Assignments {
 }
 
 export interface Token {
-  /** In lower case; `?` for a string or a quoted identifier. */
+  /** In lower case; `?` for a string or a quoted identifier, and `instant` for a string such as '1 ms'. */
   readonly word: string
   readonly name: string | undefined
 }
@@ -28,13 +30,38 @@ export interface Token {
 type Tokens = readonly Token[]
 
 const statementStarts = new Set([';', 'begin', 'then', 'else', 'loop'])
-const clock =
-  /\b(?:now|localtimestamp|current_date|(?:current|clock|statement|transaction)_timestamp)\b/
 const counter = /^(?:(?:old|new) \. self|coalesce \( (?:old|new) \. self , \d+ \)) \+ 1$/
-/** A time that is kept from going back, as in `greatest(now(), OLD.updated_at + '1 ms')`. */
-const notEarlier = /\bold \. self \+ (?:interval )?\?|(?<=^greatest \(.*)\bold \. self/g
-/** A condition on what the row holds, and not only on whether it has changed. */
-const rowCondition = /\. other|\b(?:variable|null)\b/
+/** Each of them gives the current time, `T`, in another precision, unit or time zone. */
+const clockForms = [
+  /\b(?:now|(?:clock|statement|transaction)_timestamp) \( \)/,
+  /\b(?:current_|local)timestamp(?: \( \d \))?/,
+  /(?<!\b(?!then|else)\w+ )\( T \)/,
+  /T at time zone \?|timezone \( \?(?: : : text)? , T \)/,
+  /T : : (?:timestamp(?:tz)?(?: \( \d \))?(?: with(?:out)? time zone)?|bigint|int8|int(?:eger)?)(?!\w)/,
+  /extract \( epoch from T \)|(?:floor|round|trunc) \( T \)|T \* 1(?:000)+(?!\d)/,
+  /date_trunc \( instant , T \)/,
+  // A time that is kept from going back.
+  /greatest \( (?:T , LATER|LATER , T) \)/,
+  /case when (?:tg_op = \? and )?old \. self > (?:= )?T then LATER else T end/,
+]
+const anyClockForm = new RegExp(clockForms.map(({ source }) => source).join('|'), 'g')
+const nextInstant = /\bold \. self(?: \+ (?:interval )?instant(?: : : interval)?)?(?= [,)]| else)/g
+/** The tests of the kind of change, and of the depth of triggers. */
+const eventTest =
+  /\btg_op (?:[=<>!] |not |in )+(?:\( (?:\? , )*\? \)|\?)|\bpg_trigger_depth \( \) [=<> ]+\d/g
+/** What remains of a condition that asks only whether the row, or the field itself, has changed. */
+const changeTest = /^(?:\s|[(),.*=<>!]|\b(?:new|old|self|row|is|not|distinct|from|and|or)\b)*$/
+/** The words of an expression whose value depends on nothing but the new row. */
+const pureWords = new Set(
+  (
+    'new self other instant case when then else end and or not is null true false in like ilike ' +
+    'between distinct from as cast array interval text varchar int integer bigint numeric boolean ' +
+    'date jsonb json tsvector regconfig pg_catalog lower upper initcap trim btrim ltrim rtrim both ' +
+    'leading trailing coalesce nullif round abs floor ceil greatest least concat concat_ws left ' +
+    'right length char_length substr substring replace regexp_replace translate split_part md5 ' +
+    'lpad rpad unaccent date_trunc array_to_string to_tsvector setweight'
+  ).split(' '),
+)
 /** An operator, or a call of a function that is not idempotent. */
 const changing =
   /[-+*/|]|\b(?!(?:lower|upper|initcap|[blr]?trim|coalesce|nullif|round|abs|greatest|least) )\w+ \(/
@@ -52,28 +79,37 @@ export function readAssignments(tokens: Tokens): Assignments {
   const select = (test: Test): string[] => [
     ...new Set(assignments.filter(test).map(({ name }) => name)),
   ]
-  const stamps: Test = ({ value, guard }) => !rowCondition.test(guard) && isStamp(value)
+  const stamps: Test = ({ value, guard }) => holdsForEachChange(guard) && isStamp(value)
   const stampedFields = select(stamps)
   // As in the ELSE branch for a row that has not changed.
   const keepsStamp: Test = ({ name, value, guard }) =>
-    value === 'old . self' && stampedFields.includes(name) && !rowCondition.test(guard)
+    value === 'old . self' && stampedFields.includes(name) && holdsForEachChange(guard)
   return {
     assignedFields: select(() => true),
     stampedFields,
-    transformedFields: select((one) => !stamps(one) && !keepsStamp(one) && !isDerived(one.value)),
+    transformedFields: select((one) => !stamps(one) && !keepsStamp(one) && !isDerived(one)),
     carriedFields: select(({ value }) => value.includes('old . self')),
   }
 }
 
-function isStamp(value: string): boolean {
-  if (counter.test(value)) return true
-  const rest = value.replaceAll(notEarlier, '')
-  const otherInput = rest === value ? /\. (?:self|other)/ : /\. other/
-  return clock.test(rest) && !otherInput.test(rest) && !/[-+]|\bvariable\b/.test(rest)
+/** @param condition its words in lower case, joined by spaces, with `self` for the assigned field. */
+export function holdsForEachChange(condition: string): boolean {
+  return changeTest.test(condition.replaceAll(eventTest, ''))
 }
 
-function isDerived(value: string): boolean {
-  if (clock.test(value) || /\b(?:old|variable)\b/.test(value)) return false
+function isStamp(value: string): boolean {
+  if (counter.test(value)) return true
+  let rest = value.replaceAll('pg_catalog . ', '').replaceAll(nextInstant, 'LATER')
+  for (let earlier = ''; rest !== earlier; rest = rest.replaceAll(anyClockForm, 'T')) earlier = rest
+  return rest === 'T'
+}
+
+function isDerived({ value, guard }: { value: string; guard: string }): boolean {
+  const isPure = (code: string): boolean =>
+    (code.match(/\b[a-z_]\w*/g) ?? []).every((word) => pureWords.has(word))
+  // Only the condition may compare the two rows.
+  if (!isPure(value) || !isPure(guard.replaceAll(eventTest, '').replaceAll(/\b(?:old|row)\b/g, '')))
+    return false
   return !(value.includes('new . self') && changing.test(value))
 }
 

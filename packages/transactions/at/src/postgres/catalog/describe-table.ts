@@ -3,6 +3,7 @@ import { quoteIdentifier } from '@settee/drivers/internal/postgres'
 import { captureRemedy } from '../capture/names.ts'
 import { jdbcTypeOf } from '../column-values.ts'
 import { postgresUndoLogDdl } from '../undo-table.ts'
+import { holdsForEachChange } from './assignments.ts'
 import type {
   CatalogEntry,
   ColumnEntry,
@@ -178,7 +179,9 @@ function describeTrigger(
   const { assignedFields, carriedFields, mayFail, maySkipRow } = sources[0]!
   const isBeforeRow = (type & typeBits.beforeRow) === typeBits.beforeRow
   const assignedColumns = isBeforeRow ? assignedFields : []
-  const dependsOnRow = /\b(?:old|new)\.(?!\*)/.test(condition ?? '')
+  const isConditional = !holdsForEachChange(
+    (condition?.match(/\w+|\S/g) ?? []).join(' ').toLowerCase(),
+  )
   const isReferenced = (name: string): boolean =>
     entry.foreignKeys.some(
       ({ parent }) => parent.oid === entry.oid && parent.columns.includes(name),
@@ -186,7 +189,7 @@ function describeTrigger(
   const { stampedFields, transformedFields } = sources[0]!
   const transformedColumns = [
     ...transformedFields,
-    ...stampedFields.filter((name) => dependsOnRow || isReferenced(name)),
+    ...stampedFields.filter((name) => isConditional || isReferenced(name)),
   ]
   const mayViolateCheck = assignedColumns.some((name) => entry.checkedColumns.includes(name))
   const mayLoseRow =
@@ -237,11 +240,19 @@ function describeRule(entry: CatalogEntry, rule: CatalogEntry['rules'][number]):
   }
 }
 
-function obstacleOf(entry: CatalogEntry, { missingUndoLog }: TableContext): Obstacle | undefined {
+function obstacleOf(entry: CatalogEntry, context: TableContext): Obstacle | undefined {
+  const { missingUndoLog, expressions, triggers } = context
   if (missingUndoLog !== undefined) {
     return {
       reason: `the table "${missingUndoLog}" does not exist`,
       remedy: `create it with:\n${postgresUndoLogDdl(missingUndoLog)}`,
+    }
+  }
+  const escape = [expressions, ...triggers].find((reach) => reach.escape)?.escape
+  if (escape !== undefined) {
+    return {
+      reason: `its changes may write to another server through ${escape}`,
+      remedy: 'change it in tx.outside(), or list it in the option outsideTables',
     }
   }
   if (entry.isTemporary) {

@@ -26,6 +26,9 @@ export interface SourceFacts extends Assignments {
   /** All identifiers. Any of them may name a view. */
   readonly names: ReadonlySet<string>
   readonly calledNames: ReadonlySet<string>
+  /** The tables and views that its own statements write. */
+  readonly writtenNames: ReadonlySet<string>
+  readonly operators: ReadonlySet<string>
   readonly locksRows: boolean
   /** The strings that may be names of custom settings. */
   readonly settings: readonly string[]
@@ -43,6 +46,10 @@ const unknownWords =
   /(?<!\. )\b(?:execute|do|create|alter|drop|refresh|copy|grant|revoke|comment on)\b/
 const failingWords =
   /\b(?:raise(?! (?:debug|log|info|notice|warning))|assert|current_setting|(?<!distinct )from)\b/
+const operatorPattern = /[-+*/<>=~!@#%^&|`?]+/g
+const instant = /^'(?:1 ?)?(?:ms|us|(?:milli|micro)?seconds?)'$/i
+const writeStart =
+  /(?:^| )(?:(?:insert|merge) into|delete from|update|truncate(?: table)?)(?: only)?(?: \S+ \.)?$/
 const settingName = /^'[a-z_]\w*(?:\.[a-z_]\w*)+'$/i
 
 export function readSource(source: string): SourceFacts {
@@ -61,7 +68,14 @@ export function readSource(source: string): SourceFacts {
     effect: writes ? Effect.writes : isUnknown ? Effect.unknown : Effect.none,
     names: new Set(select(() => true)),
     calledNames: new Set(select((i) => words[i + 1] === '(')),
-    ...readAssignments(words.map((word, i) => ({ word, name: names[i] }))),
+    writtenNames: new Set(select((i) => isWriteTarget(words, i))),
+    operators: new Set(source.match(operatorPattern)),
+    ...readAssignments(
+      words.map((word, i) => ({
+        word: instant.test(tokens[i]!) ? 'instant' : word,
+        name: names[i],
+      })),
+    ),
     locksRows: /\bfor (?:no )?(?:key )?(?:update|share)\b/.test(code),
     // The name of a sequence in nextval('public.t_id_seq'::regclass) looks the same.
     settings: tokens.flatMap((token, i) =>
@@ -70,6 +84,10 @@ export function readSource(source: string): SourceFacts {
     mayFail: failingWords.test(code),
     maySkipRow: /\breturn (?!_?new ;)/.test(code),
   }
+}
+
+function isWriteTarget(words: readonly string[], index: number): boolean {
+  return writeStart.test(words.slice(Math.max(index - 5, 0), index).join(' '))
 }
 
 function nameOf(token: string): string | undefined {

@@ -1,10 +1,10 @@
 /**
  * The functions, views and policies that code can reach, and whether they write. They are looked up
- * by name, regardless of their arguments. The functions of operators and casts are not found.
+ * by name, regardless of their arguments.
  */
 import { memoize, refuse } from '@settee/drivers/internal'
 import type { Connection } from '@settee/drivers/internal/postgres'
-import type { Clock } from '@settee/kit/internal'
+import { remember, type Clock } from '@settee/kit/internal'
 import { captureRemedy, hasCaptureSql } from '../capture/names.ts'
 import type { FunctionCall } from '../function-calls.ts'
 import { queryJson, queryRows } from '../internal-query.ts'
@@ -18,12 +18,17 @@ export interface Routine {
   readonly language?: string
   readonly isVolatile?: boolean
   readonly source: string
+  /** The operator, or the type of the cast, that this function implements. */
+  readonly via?: string
+  readonly isForeign?: boolean
 }
 
 /** What some source does, together with everything that it calls. */
 export interface Reach {
   readonly effect: Effect
   readonly sources: readonly SourceFacts[]
+  /** The function or foreign table through which it may write to another server, for a message. */
+  readonly escape?: string | undefined
 }
 
 /** What the calls of a statement do. */
@@ -56,13 +61,23 @@ SELECT pg_catalog.to_json(ARRAY(
   SELECT ${routineJsonSql} FROM pg_catalog.pg_proc p
   WHERE p.proname = ANY ($1::pg_catalog.text[]::pg_catalog.name[])
     AND (p.provolatile = 'v' OR p.oid >= 16384)
-  UNION ALL SELECT pg_catalog.json_build_object('name', c.relname,
+  UNION ALL SELECT (${routineJsonSql}::jsonb || pg_catalog.jsonb_build_object('via', via))::json
+  FROM (SELECT oprname AS via, oprcode::oid FROM pg_catalog.pg_operator WHERE oid >= 16384
+    UNION SELECT typname, castfunc FROM pg_catalog.pg_cast k
+      JOIN pg_catalog.pg_type t ON t.oid = casttarget WHERE k.oid >= 16384) AS v
+  JOIN pg_catalog.pg_proc p ON p.oid = oprcode AND p.provolatile = 'v'
+    AND p.prolang NOT IN (SELECT oid FROM pg_catalog.pg_language WHERE lanname IN ('c', 'internal'))
+  WHERE via = ANY ($1::pg_catalog.text[]::pg_catalog.name[])
+  UNION ALL SELECT pg_catalog.json_build_object('name', c.relname, 'isForeign', c.relkind = 'f',
     'schema', (SELECT nspname FROM pg_catalog.pg_namespace WHERE oid = c.relnamespace),
     'source', pg_catalog.concat(pg_catalog.pg_get_viewdef(c.oid),
       (SELECT pg_catalog.string_agg(pg_catalog.pg_get_expr(polqual, polrelid), ' ')
         FROM pg_catalog.pg_policy WHERE polrelid = c.oid)))
   FROM pg_catalog.pg_class c WHERE c.relname = ANY ($1::pg_catalog.text[]::pg_catalog.name[])
-    AND c.oid >= 16384 AND (c.relkind = 'v' OR c.relrowsecurity)))::text`
+    AND c.oid >= 16384 AND (c.relkind IN ('v', 'f') OR c.relrowsecurity)))::text`
+
+const remoteCalls = /^dblink(?:_exec|_open|_send_query)?$/
+const [maxCachedTexts, maxCachedTextLength] = [2000, 4096]
 
 const noCalls: CallCheck = { effect: Effect.none }
 
@@ -70,6 +85,7 @@ export class RoutineCache {
   readonly #options: RoutineCacheOptions
   #routines = new Map<string, readonly Routine[]>()
   #checks = new WeakMap<object, CallCheck>()
+  #escapes = new Map<string, string | undefined>()
   #hasCapture = false
   #expiresMs = 0
 
@@ -80,6 +96,7 @@ export class RoutineCache {
   clear(): void {
     this.#routines = new Map()
     this.#checks = new WeakMap()
+    this.#escapes = new Map()
     this.#hasCapture = false
     this.#expiresMs = this.#options.clock.monotonic() + this.#options.ttlMs
   }
@@ -97,6 +114,16 @@ export class RoutineCache {
     return this.#checks.get(calls) ?? this.#check(client, calls)
   }
 
+  /** {@link Reach.escape} of a statement that has no plan. */
+  async findEscape(client: Connection, text: string): Promise<string | undefined> {
+    this.#expire()
+    const escapes = this.#escapes
+    if (escapes.has(text)) return escapes.get(text)
+    const { escape } = await this.follow(client, readSource(text))
+    if (text.length <= maxCachedTextLength) remember(escapes, maxCachedTexts, text, escape)
+    return escape
+  }
+
   async #check(client: Connection, calls: readonly FunctionCall[]): Promise<CallCheck> {
     const routines = await this.#lookUp(client, new Set(calls.map(({ name }) => name)))
     const effects: Effect[] = []
@@ -105,6 +132,9 @@ export class RoutineCache {
       for (const routine of routines.filter((one) => isCalledBy(call, one))) {
         const reach = await this.follow(client, factsOf(routine))
         const effect = maxEffect([reach.effect, callEffectOf(routine)])
+        const { escape } = reach
+        if (escape !== undefined)
+          return { effect: Effect.writes, refusal: () => refuseEscape(escape), isFinal: true }
         // Policies often call a function that is volatile only by default. Such a read stays plain.
         if (routine.isVolatile === true || effect > Effect.reads) effects.push(effect)
         if (routine.isVolatile !== true) continue
@@ -127,16 +157,23 @@ export class RoutineCache {
     const sources = [source]
     const effects = [source.effect]
     const seen = new Set<string>()
-    for (const { names, calledNames } of sources) {
-      for (const routine of await this.#lookUp(client, names)) {
-        if (routine.language !== undefined && !calledNames.has(routine.name)) continue
+    let escape: string | undefined
+    for (const { names, calledNames, operators, writtenNames } of sources) {
+      for (const routine of await this.#lookUp(client, names.union(operators))) {
+        const { language, name, schema, via } = routine
+        if (language !== undefined && via === undefined && !calledNames.has(name)) continue
         effects.push(callEffectOf(routine))
-        if (routine.schema === 'pg_catalog' || seen.has(routine.source)) continue
-        seen.add(routine.source)
-        sources.push(factsOf(routine))
+        const isWritten = language === undefined && writtenNames.has(name)
+        if (isWritten && routine.isForeign === true) escape ??= `the foreign table "${name}"`
+        if (isCompiled(routine) && remoteCalls.test(name)) escape ??= `the function "${name}"`
+        const id = `${isWritten} ${routine.source}`
+        if (schema === 'pg_catalog' || seen.has(id)) continue
+        seen.add(id)
+        const facts = factsOf(routine)
+        sources.push(isWritten ? { ...facts, writtenNames: facts.names } : facts)
       }
     }
-    return { effect: maxEffect(effects), sources }
+    return { effect: maxEffect(effects), sources, escape }
   }
 
   #expire(): void {
@@ -150,14 +187,17 @@ export class RoutineCache {
     const uncachedNames = [...names].filter((name) => !cache.has(name))
     if (uncachedNames.length > 0) {
       const loaded = await queryJson<Routine[]>(client, routinesSql, [uncachedNames])
-      const byName = Map.groupBy(loaded!, ({ name }) => name)
+      const byName = Map.groupBy(loaded!, ({ name, via }) => via ?? name)
       for (const name of uncachedNames) cache.set(name, byName.get(name) ?? [])
     }
     return [...names].flatMap((name) => cache.get(name)!)
   }
 }
 
-function isCalledBy({ schema, name, isRelation }: FunctionCall, routine: Routine): boolean {
+function isCalledBy(call: FunctionCall, routine: Routine): boolean {
+  const { schema, name, isRelation, isIndirect } = call
+  if (isIndirect === true || routine.via !== undefined)
+    return isIndirect === true && routine.via === name
   return (
     routine.name === name &&
     (schema === undefined || schema === routine.schema) &&
@@ -191,6 +231,15 @@ export const factsOf: (routine: Routine) => SourceFacts = memoize((routine: Rout
 function callEffectOf(routine: Routine): Effect {
   if (routine.isVolatile !== true || isHarmless(routine)) return Effect.none
   return maxEffect([Effect.reads, factsOf(routine).effect])
+}
+
+/** @param escape see {@link Reach.escape}. */
+export function refuseEscape(escape: string): Error {
+  return refuse(
+    `a statement that reaches ${escape}`,
+    'a write to another server cannot be undone',
+    'run it in tx.outside()',
+  )
 }
 
 function refuseCall(routine: Routine): Error {

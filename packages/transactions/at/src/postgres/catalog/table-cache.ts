@@ -100,7 +100,11 @@ export class TableCache {
     for (const { routine } of entry.triggers) {
       triggers.push(await this.routines.follow(client, factsOf(routine)))
     }
-    const expressions = await this.routines.follow(client, readSource(entry.expressions.join(' ')))
+    // A change of a view writes the tables below it.
+    const view = new Set(entry.kind === 'v' ? [entry.name] : [])
+    const facts = readSource(entry.expressions.join(' '))
+    const expressionSource = { ...facts, names: facts.names.union(view), writtenNames: view }
+    const expressions = await this.routines.follow(client, expressionSource)
     const root = entry.rootOid === entry.oid ? undefined : await this.#load(client, entry.rootOid)
     const table = describeTable(entry, { root, missingUndoLog, expressions, triggers })
     if (this.#tables.size >= maxTables) this.#tables.clear()

@@ -25,7 +25,7 @@ export function keyedFormOf(
   calls: readonly FunctionCall[],
 ): KeyedForm | undefined {
   if (kind === 'MergeStmt' || otherClauses.some((clause) => clause in node)) return undefined
-  if (calls.some(({ name, isRelation }) => isRelation || !repeatableFunctions.has(name)))
+  if (calls.some((one) => one.isRelation || !(one.isIndirect || repeatableFunctions.has(one.name))))
     return undefined
   const relation = node.relation!
   const clause = sql.find(kind === 'InsertStmt' ? 'VALUES' : 'WHERE')

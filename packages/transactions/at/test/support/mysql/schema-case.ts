@@ -88,7 +88,7 @@ async function dumpTables(connection: Connection): Promise<unknown> {
   const read = async (sql: string): Promise<string[][]> =>
     (await connection.query({ sql, rowsAsArray: true }))[0] as unknown as string[][]
   const rows: string[] = []
-  for (const [name] of await read('SHOW TABLES')) {
+  for (const [name] of await read("SHOW FULL TABLES WHERE Table_type <> 'VIEW'")) {
     if (name === 'undo_log') continue
     for (const row of await read(`SELECT * FROM \`${name}\``))
       rows.push(`${name} ${JSON.stringify(row)}`)
