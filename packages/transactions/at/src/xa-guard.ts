@@ -27,7 +27,7 @@ export interface XaGuard<Session> {
   findConflict(session: Session, texts: Iterable<string>): Promise<Conflict | undefined>
   /** Returns the error for the application. */
   failByConflict(conflict: Conflict): Error
-  close(): Promise<void>
+  readonly close: () => Promise<void>
 }
 
 const reason = 'it belongs to an XA branch that began before that transaction wrote'

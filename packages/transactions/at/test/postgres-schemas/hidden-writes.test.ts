@@ -35,7 +35,8 @@ CREATE CAST (int AS receipt) WITH FUNCTION to_receipt(int);`
 for (const hasCapture of [false, true]) {
   const name = hasCapture ? 'with capture triggers' : 'without capture triggers'
   test(`${name}, a write to another server is refused, and none of an operator or cast stays`, async () => {
-    const { coordinator, dump, plain, pool } = await createFixture(server, schema)
+    const fixture = await createFixture(server, schema)
+    const { coordinator, plain, pool } = fixture
     if (hasCapture) await plain.query(await buildCaptureSql(plain))
     for (const sql of [
       'SELECT send()',
@@ -54,7 +55,7 @@ for (const hasCapture of [false, true]) {
       const run = coordinator.run(() => pool.query(sql))
       if (hasCapture) await coordinator.rollback((await run).xid)
       else await assert.rejects(run, isRefused(/cannot/), sql)
-      assert.deepEqual(await dump('account'), [{ row: '(1,100)' }], sql)
+      assert.deepEqual(await fixture.dump('account'), [{ row: '(1,100)' }], sql)
     }
   })
 }
