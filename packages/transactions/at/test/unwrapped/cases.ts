@@ -8,7 +8,7 @@ export const unwrapped = {
   code: 'SETTEE_TX_UNSUPPORTED_SQL',
   message: /unwrapped.*at\(\).*tx\.outside\(\).*outsideTransactions/,
 }
-export const besideBarrier = { code: 'SETTEE_TX_UNSUPPORTED_SQL', message: /inside a barrier/ }
+const besideBarrier = { code: 'SETTEE_TX_UNSUPPORTED_SQL', message: /inside a barrier/ }
 
 export type Send<Pool> = (pool: Pool, sql: string) => unknown
 

@@ -17,7 +17,7 @@ const senders: Record<string, () => unknown> = {
   pg: () => new driver.Client({ stream }).query(write),
   mysql2: () => driver.createConnection({ stream }).promise().query(write),
   mariadb: () => driver.createPool({ stream() {} }).query(write),
-  './both-apis.ts': () =>
+  './both-apis-child.ts': () =>
     new Promise((_, reject) => driver.createPool({ stream() {} }).query(write, reject)),
   postgres: () => driver({ socket: stream }).unsafe(write),
 }

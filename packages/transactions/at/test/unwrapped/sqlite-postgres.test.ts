@@ -192,7 +192,7 @@ suite('a barrier on the pool of node:sqlite', () => {
   testBarrierScope({ once: barrier(pool), pool, others: [], query: readRows })
 })
 
-for (const driver of ['pg', 'mysql2', 'mariadb', './both-apis.ts', 'postgres']) {
+for (const driver of ['pg', 'mysql2', 'mariadb', './both-apis-child.ts', 'postgres']) {
   for (const how of ['import', 'require']) {
     test(`${driver} is covered when a later ${how} loads it`, async (t) => {
       const script = new URL('./late-driver.ts', import.meta.url)
