@@ -32,13 +32,13 @@ export async function byHand(connection, query, work) {
  */
 export async function openBank(open, serverOptions = {}) {
   const stack = new AsyncDisposableStack()
-  const coordinator = createTxServer({
-    port: 0,
+  const options = {
     phaseTwo: { cleanUpPeriodMs: 0 },
     journal: createMemoryJournal(),
     onFailed: assert.ifError,
     ...serverOptions,
-  })
+  }
+  let coordinator = createTxServer({ port: 0, ...options })
   await coordinator.start()
   stack.defer(() => coordinator.stop())
   const connect = (applicationId) => createTx({ applicationId, address: coordinator.address })
@@ -77,8 +77,14 @@ export async function openBank(open, serverOptions = {}) {
   return {
     ...database,
     tx,
-    coordinator,
     hold,
+    state: () => coordinator.state,
+    async restartCoordinator() {
+      const port = Number(coordinator.address.split(':')[1])
+      await coordinator.stop()
+      coordinator = createTxServer({ port, ...options })
+      await coordinator.start()
+    },
     /** Runs `work` as a service that another application has called in its transaction. */
     call: (work, last = async () => {}) =>
       caller.run({ name: 'call' }, async () => {

@@ -1,9 +1,10 @@
 import { at, postgresUndoLogDdl } from '@settee/at/postgres'
-import { after, before } from 'node:test'
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
 import { sharePostgres, uniqueDatabaseName } from '@settee/databases/shared'
 import pg from 'pg'
 import postgres from 'postgres'
-import { byHand } from './bank.ts'
+import { byHand, conflict, elsewhere, openBank } from './bank.ts'
 import { testReads } from './reads.ts'
 import { testRepetitions, testWaits } from './waits.ts'
 
@@ -48,3 +49,24 @@ testRepetitions('pg', openPg)
 testReads('postgres', openPostgresJs)
 testWaits('postgres', openPostgresJs, false)
 testRepetitions('postgres', openPostgresJs)
+
+test('two addresses of one database share their locks and their read checks', async () => {
+  await using bank = await openBank(openPg)
+  await bank.reset()
+  const other = at(bank.tx, new pg.Pool({ ...login, host: 'localhost' }), { lockWaitMs: 200 })
+  const debit = () => other.query('UPDATE account SET money = money - 1 WHERE id = 1')
+  try {
+    const holder = await bank.hold('UPDATE account SET money = 1000 WHERE id = 1')
+    await assert.rejects(bank.tx.run({ name: 'debit' }, debit), conflict)
+    await assert.rejects(elsewhere(debit), conflict)
+    const payout = bank.tx.run({ name: 'payout' }, async () => {
+      await other.query('SELECT money FROM account WHERE id = 1')
+      await holder.rollBack()
+    })
+    await assert.rejects(payout, conflict)
+    await bank.tx.run({ name: 'debit' }, debit)
+    assert.deepEqual(await bank.money(), [99, 100, 100])
+  } finally {
+    await other.end()
+  }
+})

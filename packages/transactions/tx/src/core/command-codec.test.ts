@@ -71,6 +71,7 @@ const samples: readonly Command[] = [
     ],
     now,
   },
+  { kind: 'jointCommit', xids: [xid, 'b:1:2'], now },
   { kind: 'rollback', xid, reason: 'not enough money 😀', now },
   { kind: 'timeOut', xid, now },
   { kind: 'skipTime', skippedMs: 2 ** 40, now },
