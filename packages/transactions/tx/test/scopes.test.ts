@@ -80,6 +80,18 @@ test('a write after the timeout names the timeout, and not the coordinator', asy
   await assert.rejects(tx.run({ name, timeoutMs: 50 }, late), { code: 'SETTEE_TX_TIMEOUT' })
 })
 
+test('another instance commits the transaction of tx.begin, but not that of tx.run', async (t) => {
+  const [first, second] = [0, 1].map(() => createTx({ applicationId: 'instances', address }))
+  t.after(() => Promise.all([first!.close(), second!.close()]))
+  await second!.commit(await first!.begin({ name }))
+  // The later transactions have reserved xids.
+  for (let count = 0; count < 20; count++) {
+    await first!.run({ name }, () =>
+      assert.rejects(second!.commit(first!.currentXid()!), { code: 'SETTEE_TX_PROPAGATION' }),
+    )
+  }
+})
+
 describe('tx.outside and tx.afterCommit', () => {
   test('run without the xid, and the latter only after a commit', async (t) => {
     const { tx, logged } = open(t)

@@ -2,10 +2,11 @@
  * Ends and inspects a transaction by its xid alone. Everything is stored at the coordinator, so
  * these calls work in any process, also after a restart.
  */
-import { isSetteeError, type SetteeError } from '@settee/kit/internal'
+import { isSetteeError, messageOf, type SetteeError } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { deniedCode } from '../protocol/denial.ts'
 import { GlobalStatus } from '../protocol/index.ts'
+import { manualCommitNotice, manualCommitOffer } from '../protocol/offers.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
 import { endingOfStatus, rollbackStatusOf } from './global-outcome.ts'
 import { rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
@@ -47,6 +48,21 @@ const descriptions = {
     reason: 'the coordinator has forgotten it, or never began it; look it up with "settee tx show"',
   },
 } as const
+
+/** Begins a transaction that {@link commitByXid} may commit, and returns its xid. */
+export async function beginByHand(
+  manager: TransactionManager,
+  name: string,
+  timeoutMs: number,
+): Promise<string> {
+  const { xid, extraData: offers } = await manager.open(name, timeoutMs)
+  if (!offers.includes(manualCommitOffer)) return xid
+  await manager.getStatus(xid, manualCommitNotice).catch((cause: unknown) => {
+    const message = `the global transaction "${name}" could not begin: ${messageOf(cause)}`
+    throw txError('SETTEE_TX_BEGIN_FAILED', message, { cause })
+  })
+  return xid
+}
 
 export async function readStatus(
   manager: TransactionManager,

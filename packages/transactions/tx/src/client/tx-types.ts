@@ -76,7 +76,7 @@ export interface Tx extends TransactionHost {
    * Commits a transaction that any process of this application has begun with `begin`. Idempotent.
    *
    * @throws SETTEE_TX_ROLLED_BACK; SETTEE_TX_OUTCOME_UNKNOWN; SETTEE_TX_COMMIT_FAILED;
-   *   SETTEE_TX_PROPAGATION if another application began it, or `run` in this process.
+   *   SETTEE_TX_PROPAGATION if another application began it, or `run` did.
    */
   commit(xid: string): Promise<void>
   /**

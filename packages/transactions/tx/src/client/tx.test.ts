@@ -76,7 +76,7 @@ describe('run', () => {
         version: '2.6.0',
         applicationId: 'order',
         transactionServiceGroup: 'default_tx_group',
-        extraData: `${releaseLine}settee-carry=1\nsettee-offers=1\n`,
+        extraData: `${releaseLine}settee-carry=1\nsettee-offers=1\nsettee-manual=1\n`,
       },
     ])
     assert.equal(coordinator.ofType(GlobalBegin)[0]!.timeoutMs, 3000)

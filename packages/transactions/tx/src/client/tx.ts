@@ -32,12 +32,18 @@ import { releaseLine } from '../protocol/client-release.ts'
 import { asksToCarry } from '../protocol/carried.ts'
 import { asksForConstraintLocks } from '../protocol/constraint-lock.ts'
 import { searchArchive } from '../protocol/global-end.ts'
-import { asksForOffers } from '../protocol/offers.ts'
+import { announcesManualCommits, asksForOffers } from '../protocol/offers.ts'
 import { encodeProof, proofAudience } from '../protocol/proof.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
 import { parseXid } from '../protocol/xid.ts'
 import { AfterCommit } from './after-commit.ts'
-import { commitByXid, readStatus, rollBackByXid, type TransactionStatus } from './by-xid.ts'
+import {
+  beginByHand,
+  commitByXid,
+  readStatus,
+  rollBackByXid,
+  type TransactionStatus,
+} from './by-xid.ts'
 import { CommitVeto } from './commit-veto.ts'
 import { retryOnConflict } from './conflict-retry.ts'
 import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
@@ -204,7 +210,7 @@ export class SeataTx implements Tx {
       onRecovered: (address) => log.info(`the coordinator at ${address} is reachable again`),
       registration: () => ({
         type: MessageType.RegisterTM,
-        ...identify(asksToCarry + asksForOffers),
+        ...identify(asksToCarry + asksForOffers + announcesManualCommits),
       }),
     })
     this.#resourceLink = new CoordinatorLink({
@@ -305,7 +311,9 @@ export class SeataTx implements Tx {
       const message = `tx.begin cannot begin "${options.name}" in a step, because a repeated step would commit it twice; use tx.run, which commits once`
       throw txError('SETTEE_TX_PROPAGATION', message)
     }
-    return this.#track(this.#manager.begin(joinName(options.name, currentBusinessKey()), timeoutMs))
+    return this.#track(
+      beginByHand(this.#manager, joinName(options.name, currentBusinessKey()), timeoutMs),
+    )
   }
 
   async commit(xid: string): Promise<void> {

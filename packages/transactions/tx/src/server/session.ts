@@ -46,7 +46,10 @@ import { leavingSoon, searchArchive, type GlobalStatusRequest } from '../protoco
 import { unmarkXid } from '../protocol/carried.ts'
 import { asksForConstraintLocks, constraintLockOffer } from '../protocol/constraint-lock.ts'
 import {
+  announcesManualCommits,
   asksForOffers,
+  manualCommitNotice,
+  manualCommitOffer,
   reservationOffer,
   withdrawalData,
   withdrawalOffer,
@@ -62,6 +65,7 @@ import { findPosition, offerCarrying, type CarryPolicy } from './carried-request
 import type { Channel, ChannelTable } from './channel-table.ts'
 import { ClientRights, findDenial } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
+import { allowManualCommit, noteBegin } from './manual-commits.ts'
 import { serveCommit } from './commit-requests.ts'
 import { buildFailureResponse, buildReadRefusal } from './failures.ts'
 import { carriesReads, serveReads } from './read-requests.ts'
@@ -278,6 +282,8 @@ export class Session implements Channel {
 
   #sendStatus(message: GlobalStatusRequest | GlobalReportRequest, respond: Respond): void {
     if (message.extraData === leavingSoon) this.#shell.releaseBatch()
+    if (message.extraData === manualCommitNotice)
+      allowManualCommit(this.#shell.state.transactions.get(message.xid))
     const reply = this.#statusReply(message, respond)
     this.#afterLeadershipCheck(message, respond, () => {
       const status = findStatus(this.#shell, message.xid, this.#identity?.type)
@@ -296,7 +302,9 @@ export class Session implements Channel {
       if (error !== undefined) return this.fail(MessageType.GlobalBegin, error, respond)
       const outcome = this.#buildResult(result?.refusal ?? null)
       const isBegun = outcome.resultCode === ResultCode.Success
-      if (isBegun) this.rights.noteBegin(this.#shell.state.transactions.get(xid))
+      const transaction = this.#shell.state.transactions.get(xid)
+      if (isBegun) this.rights.noteBegin(transaction)
+      noteBegin(transaction, this.#identity!.extraData)
       respond({
         type: MessageType.GlobalBeginResult,
         ...outcome,
@@ -320,7 +328,8 @@ export class Session implements Channel {
     const [shell, { extraData }] = [this.#shell, this.#identity!]
     const carryOffer = offerCarrying(shell, this, extraData)
     if (!extraData.includes(asksForOffers)) return carryOffer
-    return carryOffer + withdrawalOffer + reservationOffer
+    const manualOffer = extraData.includes(announcesManualCommits) ? manualCommitOffer : ''
+    return carryOffer + withdrawalOffer + reservationOffer + manualOffer
   }
 
   #registerBranch(message: BranchRegisterRequest, respond: Respond): void {
