@@ -33,6 +33,8 @@ export interface ClientMode extends Watched {
     options?: { readonly isPooled?: boolean; readonly plan?: PlanKind; readonly onRead?: OnRead },
   ): Promise<Handled>
   checkReads(text: unknown, xid: string | undefined): Promise<void>
+  /** Whether a statement can run without the mode seeing it or its result. Default: never. */
+  ignores?(text: string, xid: string | undefined): Promise<boolean>
   /**
    * Runs a `COPY … FROM STDIN` whose data comes from the application's stream. That stream ends with
    * the outcome of this call. Without this method, the mode sees the stream in {@link checkReads}.

@@ -412,7 +412,10 @@ export class PgConnection implements InternalQueryHost {
       this.#cleanupRollback = undefined
       return mode.isOpen ? mode.handle({ text: 'ROLLBACK' }, undefined) : emptyRollbackResult
     }
-    if (query.refusalToIntercept !== undefined) throw query.refusalToIntercept
+    if (query.refusalToIntercept !== undefined) {
+      if (await mode.ignores?.(query.text!, xid)) return undefined
+      throw query.refusalToIntercept
+    }
     if (!(query instanceof this.#Query)) return this.#handleStream(mode, query, xid)
     const { name, text = this.#textOf(name), values, binary } = query
     if (typeof text !== 'string') return undefined

@@ -15,7 +15,7 @@ export interface DriverQuery extends EventEmitter {
   readonly binary?: boolean
   /** The cursor from which a QueryStream reads. */
   readonly cursor?: { readonly text?: unknown }
-  /** Set on a query that sends more than its text. It fails with this error instead of being analysed. */
+  /** Set on a query that sends more than its text. It fails with this error unless the mode ignores the text. */
   readonly refusalToIntercept?: Error
   callback?: (error: unknown, result?: unknown) => void
   /** Sends the query. Returns an error if it is invalid. */

@@ -143,6 +143,11 @@ export class AtClient {
     return { result: await this.#runPlanned(plan, query, xid) }
   }
 
+  async ignores(text: string, xid: string | undefined): Promise<boolean> {
+    if (xid !== outsideXid || this.isOpen) return false
+    return (await loadOutsideWrite()).needsNoCheck(this.#environment, this.#session, text)
+  }
+
   /** Checks a query that submits itself, such as a cursor, because it bypasses the undo log. */
   async checkReads(text: unknown, xid: string | undefined): Promise<void> {
     if (xid === outsideXid && this.#local === undefined) {

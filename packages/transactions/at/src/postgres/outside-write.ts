@@ -53,7 +53,7 @@ interface Statement extends Pick<Recording, 'query' | 'send'> {
   readonly unknownRows?: unknown
 }
 
-function isChecked({ plan, unknownRows }: Statement): boolean {
+function isChecked({ plan, unknownRows }: Omit<Statement, 'query'>): boolean {
   return isChangePlan(plan) || unknownRows !== undefined
 }
 
@@ -96,6 +96,17 @@ export async function runOutsideWrite(
   return 'conflict' in outcome ? outcome : toHandled(outcome.result)
 }
 
+/** Whether a single statement cannot meet a global lock, such as a write to a table without a key. */
+export async function needsNoCheck(
+  environment: AtEnvironment,
+  session: PgClient,
+  text: string,
+): Promise<boolean> {
+  const plan = await planOutside(environment, session, text)
+  if (plan.kind === 'MANY' || plan.kind === 'OPAQUE') return false
+  return !isChecked(await resolvePlan(environment, session, plan))
+}
+
 /** The data of a COPY cannot be sent again, so it fails if a global transaction holds a row. */
 export async function runOutsideCopy(
   environment: AtEnvironment,
@@ -103,7 +114,7 @@ export async function runOutsideCopy(
   { plan, query, send }: { plan: Plan; query: PgQuery; send: () => Promise<void> },
 ): Promise<void> {
   const resolved = plan.kind === 'OPAQUE' && (await resolvePlan(environment, session, plan))
-  if (!resolved || !isChecked({ ...resolved, query })) return send()
+  if (!resolved || !isChecked(resolved)) return send()
   await runWithLockWait(environment, session, [{ ...resolved, query, send }])
 }
 

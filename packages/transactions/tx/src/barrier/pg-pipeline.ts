@@ -31,7 +31,7 @@ interface Progress {
 
 interface PgQuery {
   callback: (error: unknown) => void
-  /** Read by AT mode, which fails the query with it if it would have to analyse the statement. */
+  /** Read by AT mode, which fails the query with it if it has to record or check the statement. */
   refusalToIntercept?: Error
   requiresPreparation(): boolean
   submit(connection: PgConnection): unknown
