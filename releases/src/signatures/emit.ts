@@ -11,7 +11,7 @@ export const entriesFile = 'entries.json'
 
 export const compilerOptions = {
   target: 'ES2025',
-  lib: ['ES2025', 'ESNext.Disposable'],
+  lib: ['ES2025', 'ESNext.Collection', 'ESNext.Disposable'],
   module: 'NodeNext',
   customConditions: ['@settee/source'],
   strict: true,

@@ -16,7 +16,7 @@ const compilerOptions = {
   // The imported sources are checked too, and they need these three options of tsconfig.base.json.
   exactOptionalPropertyTypes: true,
   noUncheckedIndexedAccess: true,
-  lib: ['ES2025', 'ESNext.Disposable', 'DOM'],
+  lib: ['ES2025', 'ESNext.Collection', 'ESNext.Disposable', 'DOM'],
   skipLibCheck: true,
   target: 'ESNext',
   module: 'NodeNext',
