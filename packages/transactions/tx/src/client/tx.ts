@@ -1,5 +1,6 @@
 /** The options of {@link createTx}. */
 import { watchOutgoingRequests } from '@settee/boot/internal/outgoing-requests'
+import { guardWrites } from '@settee/drivers/internal/guard'
 import {
   checkOptionNames,
   currentBusinessKey,
@@ -152,6 +153,7 @@ const timeoutRange = { ...durationRange, allowsFractions: false }
  */
 export function createTx(options: TxOptions): Tx {
   checkOptionNames('createTx()', options, optionNames, badOption)
+  guardWrites()
   return new SeataTx(options)
 }
 
