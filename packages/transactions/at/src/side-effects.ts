@@ -18,8 +18,8 @@ export class SideEffects {
   /** Call it after the local rollback. If there are side effects, the transaction cannot commit. */
   doom(cause: unknown = 'it was ended with ROLLBACK'): void {
     this.close()
-    if (!this.#exist) return
     const reason = 'a local transaction was rolled back after a call or write that it does not undo'
-    this.#part!.scope.doom(reason, cause)
+    if (this.#exist) this.#part!.scope.doom(reason, cause)
+    else this.#part?.doomIfUnseenCalls(reason, cause)
   }
 }

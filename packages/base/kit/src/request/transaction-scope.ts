@@ -140,18 +140,20 @@ export class ScopePart {
 
   /** A call that has failed without a report is harmless if only this scope has any branches. */
   #askCoordinator(name: string, error: unknown): void {
+    this.scope.findOtherBranches((exist) => {
+      if (exist === false) this.cancelWrite()
+      else this.scope.doom(`${name} failed, and may have written`, error)
+    })
+  }
+
+  /**
+   * The application may have sent the xid through a transport of its own. While there has been no
+   * other call, such calls show as further branches at the coordinator.
+   */
+  doomIfUnseenCalls(reason: string, cause: unknown): void {
     const { scope } = this
-    const { coordinator, registrationCount, xid } = scope
-    const doom = (): void => scope.doom(`${name} failed, and may have written`, error)
-    if (coordinator === undefined) return doom()
-    const answer = coordinator
-      .countRegistrations(xid)
-      .then((count) => (count === registrationCount ? this.cancelWrite() : doom()))
-    const run = async (): Promise<void> => {
-      await answer
-      if (scope.doomedBy !== undefined) throw scope.doomedBy
-    }
-    scope.checkOf(answer, () => ({ run }))
+    if (!scope.isXidTaken || scope.owner === undefined || scope.whole.#hasCalled) return
+    scope.findOtherBranches((exist) => void (exist && scope.doom(reason, cause)))
   }
 
   /** The outcome of a call is unknown, and the call may still be running. */
@@ -200,6 +202,8 @@ export class TransactionScope {
   /** Whether the latest registration was refused for a lock. Its statement may still try again. */
   isLockRefused = false
   hasRefused = false
+  /** Whether the application has asked for the xid. */
+  isXidTaken = false
   checks: Map<unknown, ScopeCheck> | undefined
 
   /** @param context the context in which the function will run. It must not be shared yet. */
@@ -223,6 +227,23 @@ export class TransactionScope {
     if (create !== undefined && this.checks?.has(key) !== true)
       (this.checks ??= new Map()).set(key, create())
     return this.checks?.get(key)
+  }
+
+  /**
+   * Asks the coordinator for branches that this scope has not registered. The scope does not end
+   * before `decide` has the answer, which is undefined if the coordinator cannot tell.
+   */
+  findOtherBranches(decide: (exist: boolean | undefined) => void): void {
+    const { coordinator, registrationCount, xid } = this
+    if (coordinator === undefined) return decide(undefined)
+    const answer = coordinator
+      .countRegistrations(xid)
+      .then((count) => decide(count === undefined ? undefined : count !== registrationCount))
+    const run = async (): Promise<void> => {
+      await answer
+      if (this.doomedBy !== undefined) throw this.doomedBy
+    }
+    this.checkOf(answer, () => ({ run }))
   }
 
   /** Keeps the transaction from committing, even if the application catches `cause`. */

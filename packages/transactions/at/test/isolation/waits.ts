@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { retryOnLockConflict } from '@settee/at/sqlite'
+import { runWithXid } from '@settee/tx'
 import { conflict, elsewhere, openBank } from './bank.ts'
 
 const take = 'UPDATE account SET money = money - 1 WHERE id = 1'
@@ -65,9 +66,16 @@ export function testRepetitions(driver, open) {
         await bank.query('UPDATE account SET money = money - 10 WHERE id = 2')
         await query(take)
       })
+    const pay = () => bank.query('UPDATE account SET money = money - 10 WHERE id = 2')
+    const callAndTake = () =>
+      bank.transaction(async (query) => {
+        await elsewhere(runWithXid, bank.tx.currentXid(), pay)
+        await query(take)
+      })
     const repeaters = {
       retryOnLockConflict: () => retryOnLockConflict(payAndTake),
       'a loop of the application': () => payAndTake().catch(payAndTake),
+      'a loop with a transport of its own': () => callAndTake().catch(callAndTake),
     }
     for (const [name, repeat] of Object.entries(repeaters)) {
       await bank.reset()

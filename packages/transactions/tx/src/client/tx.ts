@@ -5,6 +5,7 @@ import {
   checkOptionNames,
   currentBusinessKey,
   currentContext,
+  currentPart,
   currentWork,
   durationRange,
   numberOption,
@@ -344,6 +345,8 @@ export class SeataTx implements Tx {
   }
 
   currentXid(): string | undefined {
+    const scope = currentPart()?.scope
+    if (scope !== undefined) scope.isXidTaken = true
     return currentContext().xid
   }
 

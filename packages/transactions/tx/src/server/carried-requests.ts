@@ -55,11 +55,10 @@ export function offerCarrying(
  */
 export function findPosition(
   shell: CoordinatorShell,
-  { clientId, rights, carryPolicy }: Client,
+  { clientId, rights }: Client,
   xid: string,
   { branchType, resourceId, applicationData }: BranchRegisterRequest,
 ): number | undefined {
-  if (carryPolicy === undefined) return undefined
   const branch = { xid, branchType, resourceId, clientId, lockKeys: '', applicationData }
   if (shell.schedule.lanes.shortageOf(branch) !== undefined) return undefined
   const unused = { branchId: 0, lockWaitedMs: 0, now: shell.now() }
