@@ -18,7 +18,7 @@ export async function checkBusyRow(tx: Tx, orm: BusyOrm, database: TestDatabase)
   const moneyOfAnn = async (): Promise<unknown> =>
     (await database.query("SELECT money FROM account WHERE owner = 'Ann'"))[0]!['money']
   const take = (amount: number): Promise<unknown> =>
-    retryOnLockConflict(() =>
+    Promise.resolve(
       orm.transaction(async (local) => {
         await orm.add(local, -amount)
       }),
@@ -33,7 +33,7 @@ export async function checkBusyRow(tx: Tx, orm: BusyOrm, database: TestDatabase)
   await Promise.all(purchases)
   assert.equal(await moneyOfAnn(), '93.05')
 
-  // This row is held until a second purchase has certainly failed at its COMMIT.
+  // This row is held until a second purchase has changed it too, and must then give way.
   const once = barrier(orm)
   const refund = (): Promise<unknown> => once('refund 1', (local) => orm.add(local, 5))
   let others: Promise<unknown> | undefined
@@ -42,11 +42,10 @@ export async function checkBusyRow(tx: Tx, orm: BusyOrm, database: TestDatabase)
       await take(50)
       const { promise, resolve } = Promise.withResolvers<void>()
       const attempt = () =>
-        Promise.resolve(
-          orm.transaction(async (local) => {
-            await orm.add(local, -2)
-          }),
-        ).finally(resolve)
+        orm.transaction(async (local) => {
+          await orm.add(local, -2)
+          resolve()
+        })
       others = outside(() => tx.run({ name: 'second' }, () => retryOnLockConflict(attempt)))
       await promise
       throw new Error('the other service refused')

@@ -85,5 +85,8 @@ export function rolledBack(why: string, cause?: unknown): SetteeError {
 
 /** Replaces advice that only a TypeScript application can follow. */
 export function messageForClient({ message }: SetteeError): string {
-  return message.replace(/To wait for the row, wrap .*?\(\)/, 'Run the local transaction again')
+  return message.replace(
+    /The option retryOnConflict .*|If the local transaction .*/,
+    'Run the local transaction again, unless it calls another service',
+  )
 }

@@ -5,7 +5,8 @@
 export function restoreText(error: unknown, executedSql: string, originalSql: string): void {
   if (!(error instanceof Error)) return
   const texts = error as unknown as Record<string, unknown>
-  for (const name of ['message', 'stack', 'sql']) {
+  // The first read of `stack` copies the message, which an ORM may still add to.
+  for (const name of error.message.includes(executedSql) ? ['message', 'stack', 'sql'] : ['sql']) {
     const text = texts[name]
     if (typeof text === 'string') texts[name] = text.replace(executedSql, () => originalSql)
   }
