@@ -126,7 +126,7 @@ async function startBank(
     listen: `${addresses.bank}:${ports.link}`,
     sites: { shop: entryOf(shop) },
     exports: { services: Object.fromEntries(services) as object, topics: { receipts: 'shop' } },
-    imports: { shop: { services: [loyaltyName] } },
+    imports: { shop: { services: [{ name: loyaltyName, outsideMethods: ['describe'] }] } },
   }
   bank.configureGateway(file, [...flagsOf(await bank.createToken('gateway')), linkTimeout])
   bank.startGateway()

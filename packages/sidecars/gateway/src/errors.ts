@@ -47,7 +47,8 @@ export const gatewayErrors = {
   },
   SETTEE_GATEWAY_BAD_CALL: {
     retryable: false,
-    summary: 'A gateway cannot inspect the call, or the call is too large or contains its xid.',
+    summary:
+      'A gateway cannot inspect the call, or the call is too large, contains its xid, or is in a global transaction that could not undo it.',
   },
   SETTEE_GATEWAY_QUOTA_EXCEEDED: {
     retryable: true,

@@ -149,6 +149,7 @@ async function startSide(t: TestContext, side: 'home' | 'far', serve: (socket: S
   }
   const { bank, home, far, address } = await startCallSites(t, {
     services,
+    outsideMethods: ['save', 'describe', 'ping'],
     atShop: listed,
     atBank: listed,
   })

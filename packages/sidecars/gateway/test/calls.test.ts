@@ -96,6 +96,7 @@ test('the home gateway ends a stream whose right is withdrawn', async (t) => {
 
 test('the trace and what both sites list cross, and the xid and the rest do not', async (t) => {
   const { shop, bank, home, provider, callerFor } = await startCallSites(t, {
+    outsideMethods: ['pay'],
     atShop: { baggage: ['user', 'onlyshop', 'routing-tag'], headers: ['X-Tenant', 'onlyshop'] },
     atBank: { baggage: ['user', 'onlybank', 'routing-tag'], headers: ['X-Tenant', 'onlybank'] },
   })
@@ -122,6 +123,25 @@ test('the trace and what both sites list cross, and the xid and the rest do not'
     shop.spans.length = bank.spans.length = 0
   }
   await home.findEntry({ outcome: 'ok', traceId, detail: 'an xid was removed' })
+})
+
+test('an ordinary call in a transaction is refused, unless its import lists the method', async (t) => {
+  const { home, provider, callerFor } = await startCallSites(t, { outsideMethods: ['plain'] })
+  for (const protocol of protocols) {
+    const caller = callerFor(protocol)
+    await failsWith(
+      runWithContext({ xid }, () => caller.pay('inside')),
+      'SETTEE_GATEWAY_BAD_CALL',
+      /tx\.outside\(\).*outsideMethods: \[pay\]/,
+    )
+    await runWithContext({ xid }, () => caller.plain('listed'))
+    await caller.pay('outside')
+    assert.deepEqual(
+      provider.seen.splice(0).map(({ text }) => text),
+      ['listed', 'outside'],
+    )
+  }
+  await home.findEntry({ method: 'pay', outcome: 'refused' })
 })
 
 test('a call whose idempotency key would be removed is refused', async (t) => {

@@ -4,10 +4,12 @@ import { AsyncResource } from 'node:async_hooks'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import type { AppContext } from '@settee/boot'
 import { actionKeyHeader, type AuditEntry } from '@settee/gateway'
 import { TestSite, type TestGateway } from '@settee/test-support/gateway'
 import { currentContext, runWithContext, Span, withIdempotencyKey } from '@settee/kit'
 import { client, type ClientOf } from '@settee/rpc'
+import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import { transactions, type Tx } from '@settee/tx'
 import {
@@ -33,6 +35,7 @@ let home: TestGateway
 let far: TestGateway
 let tap: LinkTap
 let bank: Bank
+let orderContext: AppContext
 let tx: Tx
 let account: ClientOf<typeof accountContract.methods>
 /** The client of a service at the bank that the rules allow to call the contract. */
@@ -65,9 +68,9 @@ before(async () => {
         ...flags,
       ])
     ).context
-  const order = await start('order', shopPlane, orderFlags)
-  tx = transactions(order)
-  account = client(order, accountContract)
+  orderContext = await start('order', shopPlane, orderFlags)
+  tx = transactions(orderContext)
+  account = client(orderContext, accountContract)
   cashier = client(await start('cashier', bankPlane, cashierFlags), accountContract)
 })
 after(() => stack.disposeAsync())
@@ -181,6 +184,29 @@ test('attempts with one id pay once, and equal calls with other ids or none pay 
   assert.deepEqual(await bank.stepsOf('reused'), ['try 3', 'cancel 3'])
 })
 
+test('a try whose response is lost on its last hop never commits, even after a retry', async (t) => {
+  let isLosing = true
+  const relay = await startRelay(
+    t,
+    home.gateway.components.find((one) => one.localAddress).localAddress,
+    {
+      filterResponse(bytes, { client: socket }) {
+        if (!isLosing || !bytes.includes('shop:')) return bytes
+        isLosing = false
+        return void socket.destroy()
+      },
+    },
+  )
+  const relayed = client(orderContext, accountContract, { addresses: [`bolt://${relay.address}`] })
+  const charge = () => relayed.charge({ order: 'lost', cents: 4 })
+  await assert.rejects(
+    purchase(() => charge().catch(charge)),
+    { code: 'SETTEE_TX_ROLLED_BACK', message: /outcome of .* is unknown/ },
+  )
+  await untilEnded()
+  assert.deepEqual(await bank.stepsOf('lost'), ['try 4', 'try 4', 'cancel 4', 'cancel 4'])
+})
+
 test('a try that arrives after its cancel is refused', async (t) => {
   const arrived = Promise.withResolvers<() => Promise<string>>()
   const response = Promise.withResolvers<string>()
@@ -242,10 +268,11 @@ test('only the transaction of a try can end it', async (t) => {
   await purchase(async () => {
     const key = await account.charge({ order: 'guarded', cents: 8 })
     const options = { attachments: { [actionKeyHeader]: key } }
-    await assert.rejects(account.cancelCharge(key, options), {
-      code: 'SETTEE_GATEWAY_NOT_EXPORTED',
-    })
+    await assert.rejects(account.cancelCharge(key, options), { code: 'SETTEE_GATEWAY_BAD_CALL' })
     await runWithContext({}, async () => {
+      await assert.rejects(account.cancelCharge(key, options), {
+        code: 'SETTEE_GATEWAY_NOT_EXPORTED',
+      })
       await assert.rejects(cashier.cancelCharge(key, options), refused)
       const action = { service: 'bank.Account', method: 'charge', caller: 'order' }
       const cancel = { version: 1, phase: 'cancel', key: key.slice(-32), ...action }

@@ -157,7 +157,7 @@ export class HomeSide extends Side {
     inspector.cleanRequest(request, call, added)
     if (call.xid === '') return undefined
     if (hasInFrame(request, call.xid)) throw new Error('an argument or a header contains its xid')
-    if (tryOf === undefined) return undefined
+    if (tryOf === undefined) return checkOutsideCall(call, found)
     if (this.tcc === undefined || (request as Partial<FrameCall>).isOneway === true) {
       return refuse('SETTEE_GATEWAY_ACTION_REFUSED', 'the call cannot be the try of a TCC action')
     }
@@ -234,6 +234,18 @@ export class HomeSide extends Side {
     if (call.branch.isRepeat === true) request.setHeader(actionFlagsHeader, 'repeat')
     return undefined
   }
+}
+
+/** No xid crosses, so a rollback would leave the writes of an ordinary call in place. */
+function checkOutsideCall({ method }: Call, found: Import): Failure | undefined {
+  if (found.outsideMethods.includes(method)) return undefined
+  return refuse(
+    'SETTEE_GATEWAY_BAD_CALL',
+    `"${method}" of "${found.name}" is called in a global transaction, but no rollback could undo ` +
+      `it at site "${found.site}"; call a TCC action, or leave the transaction with tx.outside() ` +
+      '(in Java, Propagation.NOT_SUPPORTED). If the method only reads, import the service as ' +
+      `{ name: ${found.name}, outsideMethods: [${method}] }`,
+  )
 }
 
 /** Finds an xid that the application has copied, as Seata does into a `BusinessActionContext`. */

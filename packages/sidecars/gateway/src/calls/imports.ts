@@ -24,6 +24,7 @@ export interface Import {
   readonly site: string
   readonly clusterName: string
   readonly allowList: AllowList
+  readonly outsideMethods: readonly string[]
   /** By method. */
   readonly permissions: Map<string, Permission>
   /** One for each link that has the service. They differ while that site changes its file. */
@@ -60,10 +61,10 @@ export class Imports implements Resolver {
     this.#place = { ...address, metadata: { [importMarker]: ownSite } }
     this.#imports = new Map()
     this.table = new ServiceTable()
-    for (const { name, from: site } of imports.services) {
+    for (const { name, from: site, outsideMethods = [] } of imports.services) {
       const clusterName = `${site} ${serviceKeyOf(name)}`
       const { protocols = [], keptUntilMs = Infinity } = previous.get(clusterName) ?? {}
-      const names = { name, contract: contractOf(name), site, clusterName }
+      const names = { name, contract: contractOf(name), site, clusterName, outsideMethods }
       const rights = { allowList: allowLists.get(site)!, permissions: new Map() }
       const entry = { ...names, ...rights, offers: [], protocols, keptUntilMs }
       this.#imports.set(clusterName, entry)

@@ -88,11 +88,15 @@ export function readImports(
     const from = readKnownSite(field, sites, field.key)
     const fields = field.keys(['services', 'topics'])
     for (const item of fields.services.list()) {
-      const name = readName(item, 'service')
+      const long = isFields(item.value) ? item.keys(['name', 'outsideMethods']) : undefined
+      const name = readName(long?.name ?? item, 'service')
+      const outsideMethods = long?.outsideMethods.optional((list) =>
+        readSome(list, (one) => readName(one, 'method')),
+      )
       claim(seen, `service ${serviceKeyOf(name)}`, item, 'import a service once, from one site')
       if (exportedServices.has(serviceKeyOf(name)))
         item.refuse(`imports "${name}", which is also exported, so calls could loop; remove one`)
-      services.push({ name, from })
+      services.push({ name, from, outsideMethods })
     }
     for (const item of fields.topics.list()) {
       const names = isFields(item.value) ? item.keys(['name', 'as']) : { name: item, as: item }

@@ -82,6 +82,8 @@ export interface TccExport {
 export interface ServiceImport {
   readonly name: string
   readonly from: string
+  /** The methods that may be called in a global transaction, although no rollback undoes them. */
+  readonly outsideMethods?: readonly string[] | undefined
 }
 
 export interface TopicExport {

@@ -21,7 +21,12 @@ test('the schema has the keys, ranges and choices of the reader', async () => {
       services: { Stock: { to: 'bank', protocols: 'bolt', tcc } },
       topics: { refunds: { to: 'bank' } },
     },
-    imports: { bank: { topics: [{ name: 'rates' }] } },
+    imports: {
+      bank: {
+        services: [{ name: 'bank.Rates', outsideMethods: ['get'] }],
+        topics: [{ name: 'rates' }],
+      },
+    },
   }
   assertSchemaMatchesReader({
     schema: gatewaySchema,

@@ -57,8 +57,14 @@ const exports = keys('Exports', {
   }),
 })
 
+const serviceImport = keys(
+  'ServiceImport',
+  { name: serviceName, outsideMethods: list(methodName, notEmpty) },
+  ['name'],
+)
+
 const imports = keys('Imports', {
-  services: list(serviceName),
+  services: list(either(serviceName, serviceImport)),
   topics: list(
     either(topicName, keys('TopicImport', { name: topicName, as: topicName }, ['name'])),
   ),

@@ -78,7 +78,12 @@ export function listImports({ config: { imports }, links }: GatewayState): Impor
     ),
   )
   return [
-    ...imports.services.map((one) => ({ kind: 'service' as const, ...one, as: one.name })),
+    ...imports.services.map(({ name, from }) => ({
+      kind: 'service' as const,
+      name,
+      from,
+      as: name,
+    })),
     ...imports.topics.map((one) => ({ kind: 'topic' as const, ...one })),
   ].map((one) => {
     if (links.of(one.from).length === 0) return { ...one, state: 'linkDown' }

@@ -208,6 +208,8 @@ export interface CallSiteOptions {
   /** The fields of the other site's entry, at each site. */
   readonly atShop?: FileFields
   readonly atBank?: FileFields
+  /** The methods of each import that may be called in a transaction. */
+  readonly outsideMethods?: readonly string[]
   readonly dialler?: 'shop' | 'bank'
   /** Whether the processes within each site use TLS. */
   readonly hasTls?: boolean
@@ -218,7 +220,7 @@ export function exportAccount(fields: FileFields = {}): Record<string, FileField
 }
 
 export async function startCallSites(t: TestContext, options: CallSiteOptions = {}) {
-  const { services = exportAccount(), dialler = 'shop' } = options
+  const { services = exportAccount(), dialler = 'shop', outsideMethods } = options
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
   const shop = await new CallSite(stack, 'shop').start(options.hasTls)
@@ -230,7 +232,9 @@ export async function startCallSites(t: TestContext, options: CallSiteOptions = 
       ...placeOf(dial),
       local: 0,
       sites: { bank: bank.site.entry({ dial, ...options.atShop }) },
-      imports: { bank: { services: Object.keys(services) } },
+      imports: {
+        bank: { services: Object.keys(services).map((name) => ({ name, outsideMethods })) },
+      },
     })
   const startFar = (dial?: string) =>
     bank.startGateway({
