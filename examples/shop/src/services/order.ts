@@ -8,7 +8,7 @@ import {
   transactions,
   withBusinessKey,
   workflows,
-  type AppContext,
+  type Workflows,
 } from 'settee'
 import { applicationClient } from 'settee/runtime'
 import {
@@ -53,6 +53,7 @@ export const order = createApp({ name: 'order' }).use(
       const account = client(ctx, accountContract)
       const points = awardsPoints ? applicationClient(ctx, 'points') : undefined
       const { send } = producer(ctx)
+      const { start } = workflows(ctx)
 
       async function purchase(request: Purchase) {
         const { orderId, userId, productId, quantity, cartId, paymentDelayMs } = request
@@ -89,7 +90,7 @@ export const order = createApp({ name: 'order' }).use(
           ),
         announceReturn: ({ orderId }) =>
           withBusinessKey(orderId, () =>
-            tx.run({ name: 'return' }, () => announceReturn(ctx, database, orderId)),
+            tx.run({ name: 'return' }, () => announceReturn(start, database, orderId)),
           ),
       }
     }),
@@ -98,7 +99,7 @@ export const order = createApp({ name: 'order' }).use(
 
 /** Runs in a global transaction, so the workflow starts if and only if the row is committed. */
 async function announceReturn(
-  ctx: AppContext,
+  start: Workflows['start'],
   database: Database,
   orderId: string,
 ): Promise<{ itemCount: number }> {
@@ -113,7 +114,7 @@ async function announceReturn(
     price: Number(row['amount']) / itemCount,
   }
   await database.query('INSERT INTO order_returns VALUES ($1)', [orderId])
-  await workflows(ctx).start(orderReturn, { item, itemCount }, { id: orderId })
+  await start(orderReturn, { item, itemCount }, { id: orderId })
   return { itemCount }
 }
 

@@ -1,5 +1,5 @@
 /** The modules and shared values of one process, and the order in which they start and stop. */
-import { callWithContext, messageOf, stopAll } from '@settee/kit/internal'
+import { createAtFirstUse, messageOf, stopAll } from '@settee/kit/internal'
 import type { Lifecycle } from './leader-modules.ts'
 import type { Module, ModuleInstance, RunningModule, Shared } from './module.ts'
 import { ModuleLifecycle, type LifecycleOptions } from './startup/module-lifecycle.ts'
@@ -46,10 +46,10 @@ export class ProcessModules {
 
   /** See `AppContext.share`. */
   share<Value extends object>(owner: string, key: symbol, create: () => Shared<Value>): Value {
+    const hasStarted = this.#progress === 'started' || this.#progress === 'opened'
     const shared =
       this.#shared.get(key) ??
-      // The value's timers and sockets must not inherit the xid of the request that first uses it.
-      callWithContext({}, () => this.#createShared(owner, key, create))
+      createAtFirstUse(hasStarted, () => this.#createShared(owner, key, create))
     this.#uses?.push(shared.lifecycle)
     return shared.value as Value
   }

@@ -78,10 +78,11 @@ test('an application and a user continue through a takeover, and the shared toke
   let moveCount = 0
   stack.defer(ctx.controlPlane.addressOf('tx').onMove!(() => moveCount++))
 
+  const [{ send }, { enqueue }] = [settee.producer(ctx), settee.jobs(ctx)]
   async function useAll(word: string): Promise<void> {
     const work = async () => {
-      await settee.producer(ctx).send(news, await settee.client(ctx, echo).say(word))
-      await settee.jobs(ctx).enqueue(chore, word)
+      await send(news, await settee.client(ctx, echo).say(word))
+      await enqueue(chore, word)
       return true
     }
     const notify = (error: Error) => t.diagnostic(error.message)

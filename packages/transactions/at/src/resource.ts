@@ -20,6 +20,7 @@ import {
   badOption,
   BranchStatus,
   BranchType,
+  refuseLatePool,
   type BranchPort,
   type InternalResourceHost,
   type Resource,
@@ -104,12 +105,13 @@ export const atOptionNames: OptionNames<Omit<AtOptions, keyof ResourceHost>> = {
 }
 
 /**
- * Checks the names and the switches at once, although a driver module uses them only when it connects.
+ * Checks the caller, the names and the switches at once, although a driver module uses them only when it connects.
  * @throws SETTEE_TX_BAD_OPTION.
  */
 export function checkAtOptions<
   Options extends Pick<AtOptions, 'lockFirst' | 'preparedStatements' | 'outsideTables'>,
 >(caller: string, options: Options, names: OptionNames<NoInfer<Options>>): void {
+  refuseLatePool(caller)
   checkOptionNames(caller, options, names, badOption)
   const { lockFirst = true } = options
   if (typeof lockFirst !== 'boolean')

@@ -12,6 +12,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { checkOptionNames, type OptionNames } from '@settee/kit/internal'
 import {
   badOption,
+  refuseLatePool,
   txError,
   type ResourceHost,
   type TransactionHost,
@@ -66,6 +67,7 @@ export function at(
   if (!('prepare' in database && 'location' in database)) {
     throw txError('SETTEE_TX_BAD_OPTION', 'at() of settee/at/sqlite takes a DatabaseSync')
   }
+  refuseLatePool('at()')
   checkOptionNames('at()', options, optionNames, badOption)
   guardWrites()
   const { pool, resource } = wrapOnce(resources, database, () =>

@@ -28,6 +28,7 @@ export {
   type BranchKey,
   type JoinOptions,
 } from './client/function-branch.ts'
+export { refuseLatePool } from './client/late-pool.ts'
 export type {
   BranchPort,
   BranchRegistration,

@@ -11,7 +11,7 @@ import {
 } from '@settee/drivers/internal/mysql'
 import { createPlanner } from '@settee/drivers/internal/mysql-statements'
 import { checkDriver } from '@settee/drivers/internal/versions'
-import { badOption, type TransactionHost } from '@settee/tx/internal/resource'
+import { badOption, refuseLatePool, type TransactionHost } from '@settee/tx/internal/resource'
 import { createFinishedCheck, guardOptionsOf, limitsOf, type XaOptions } from './environment.ts'
 import { XaConnection, type MysqlEnvironment } from './mysql/connection.ts'
 import { MysqlDatabase } from './mysql/database.ts'
@@ -51,6 +51,7 @@ export function xa<Pool extends Mysql2PoolLike>(
   }
   checkDriver(pool, 'mysql2')
   if (isIntercepted(pool)) throw badOption('the pool is already under global transactions')
+  refuseLatePool('xa()')
   const { resources } = tx
   const limits = limitsOf(resources, options)
   const connectAt: ConnectAt = (session) => new XaConnection(environment, session)

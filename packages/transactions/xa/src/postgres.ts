@@ -11,7 +11,7 @@ import {
   type PgPool,
 } from '@settee/drivers/internal/postgres'
 import { checkDriver } from '@settee/drivers/internal/versions'
-import { badOption, type TransactionHost } from '@settee/tx/internal/resource'
+import { badOption, refuseLatePool, type TransactionHost } from '@settee/tx/internal/resource'
 import { createFinishedCheck, guardOptionsOf, limitsOf, type XaOptions } from './environment.ts'
 import { XaClient, type PostgresEnvironment } from './postgres/client.ts'
 import { PostgresDatabase } from './postgres/database.ts'
@@ -50,6 +50,7 @@ export function xa<Pool extends PgPool>(
 ): XaPool<Pool> {
   if (!isDriverPool(pool)) throw badOption('xa() of settee/xa/postgres takes a Pool of pg')
   checkDriver(pool, 'pg')
+  refuseLatePool('xa()')
   const { resources } = tx
   const limits = limitsOf(resources, options)
   const ids = resourceIdsOf(pool, options.resourceId)

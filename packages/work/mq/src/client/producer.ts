@@ -14,6 +14,7 @@ import {
   checkOptionNames,
   currentBusinessKey,
   currentContext,
+  isFirstUseInRequest,
   isSetteeError,
 } from '@settee/kit/internal'
 import { trackWork, writeTrace, type OptionNames, type RequestContext } from '@settee/kit/internal'
@@ -138,10 +139,7 @@ const producerKey = Symbol('producer')
  */
 export function producer(ctx: AppContext): Producer {
   checkContext('producer()', ctx)
-  // Read here, because a shared value is created outside of the request's context.
-  const { xid, span } = currentContext()
-  const isLate = xid !== undefined || span !== undefined
-  return ctx.share(producerKey, () => ({ value: new Sender(ctx, isLate), instance: {} }))
+  return ctx.share(producerKey, () => ({ value: new Sender(ctx), instance: {} }))
 }
 
 class Sender implements Producer {
@@ -156,11 +154,9 @@ class Sender implements Producer {
   /** The ids that callers supplied in recent transactions, each with its xid and topic. */
   readonly #claimedIds = new Set<string>()
   #idCounter = 0
-  readonly #isLate: boolean
+  readonly #isLate = isFirstUseInRequest()
 
-  /** @param isLate whether it is created within a request, which a restart may not repeat. */
-  constructor(ctx: AppContext, isLate: boolean) {
-    this.#isLate = isLate
+  constructor(ctx: AppContext) {
     this.#ctx = { clock: ctx.clock, tracer: ctx.tracer }
     this.#queueConnection = linkOf(ctx)
     const [host, name] = [transactions(ctx), `mq:${ctx.identity.name}`]

@@ -9,6 +9,7 @@ import {
   checkOptionNames,
   currentContext,
   hash53,
+  isFirstUseInRequest,
   isSetteeError,
   numberOption,
   trackWork,
@@ -239,7 +240,10 @@ function defineEnqueueBranch(
       checkConfirmed(call, await schedulerClient.enqueue({ ...call, payload }))
     },
   })
-  const registerBranch = (signals.join = createCarriedJoin(host, name))
+  const isLate = isFirstUseInRequest()
+  if (isLate) signals.joinWithCancel = refuseLateClient
+  const registerBranch = isLate ? refuseLateClient : createCarriedJoin(host, name)
+  signals.join = registerBranch
   // The branch stores the payload as base64, because JSON nested in JSON can double in size.
   const joinPlain = (call: Call, options: JoinOptions): Promise<unknown> =>
     registerBranch({ ...call, payload: Buffer.from(call.payload).toString('base64') }, options)
@@ -270,6 +274,13 @@ function defineEnqueueBranch(
     }
     return verdict
   }
+}
+
+async function refuseLateClient(): Promise<never> {
+  throw badOption(
+    'jobs(ctx), sagas(ctx) or workflows(ctx) was first called within a request, so after a restart ' +
+      'nothing would start the work of committed transactions; call it once when the application starts',
+  )
 }
 
 /**
