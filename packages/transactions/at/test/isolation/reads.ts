@@ -55,6 +55,7 @@ const independent = [
 export function testReads(driver, open) {
   testDependencies(driver, open)
   testProgress(driver, open)
+  testBusyTables(driver, open)
 }
 
 function testDependencies(driver, open) {
@@ -158,6 +159,21 @@ function testProgress(driver, open) {
     await assert.rejects(reading, /is waiting for its locks/)
     await writing
     assert.deepEqual(await bank.money(), [1000, 100, 7])
+  })
+}
+
+function testBusyTables(driver, open) {
+  test(`${driver}: a transaction that can no longer commit writes nothing that others could read`, async () => {
+    await using bank = await openBank(open)
+    await bank.reset()
+    const holder = await bank.hold(credit)
+    const payout = bank.tx.run({ name: 'payout' }, async () => {
+      await bank.query('SELECT sum(money) FROM account')
+      await holder.rollBack()
+      await assert.rejects(bank.query(creditOther), conflict)
+      assert.deepEqual(await elsewhere(bank.money), [100, 100, 100])
+    })
+    await assert.rejects(payout, conflict)
   })
 
   test(`${driver}: READ_UNCOMMITTED reads without the check`, async () => {

@@ -1,7 +1,7 @@
 /**
  * Takes the plain reads of transactions to the coordinator; see protocol/reads.ts. They travel with
- * a request that is sent anyway: the commit in the process of `tx.run`, and otherwise the next
- * registration. Only the reads that a called service has left at its end need a request of their own.
+ * requests that are sent anyway: registrations, and in the process of `tx.run` also the
+ * commit. Only the reads that a called service has left at its end need a request of their own.
  */
 import {
   currentContext,
@@ -77,19 +77,24 @@ export class ReadChecks {
     }
     return scope.checkOf<JoinedReads>(this, () => {
       const reads = new ReadSet(xid, this.#link.clock)
-      return { reads, run: () => this.check(xid, reads.batch(true)) }
+      return { reads, run: () => this.check(xid, reads.batch('final')) }
     }).reads
   }
 
   /** Returns the reads for the commit of `xid`. */
   forCommit(xid: string): ReadBatch | undefined {
-    return this.#isUnsupported() ? undefined : this.#owned.get(xid)?.batch(true)
+    return this.#isUnsupported() ? undefined : this.#owned.get(xid)?.batch('final')
   }
 
-  /** Returns the reads for the registration of an AT branch in the current scope. */
-  forBranch(): ReadBatch | undefined {
-    const reads = currentPart()?.scope.checkOf<JoinedReads>(this)?.reads
-    return reads && isSetteeCoordinator(this.#link.serverVersion) ? reads.batch(false) : undefined
+  /**
+   * Returns the reads for the registration of an AT branch in the current scope. A transaction that
+   * can no longer commit must not write, or its rollback would fail the next reader in turn.
+   */
+  forBranch(xid: string): ReadBatch | undefined {
+    const owned = this.#owned.get(xid)
+    const reads = owned ?? currentPart()?.scope.checkOf<JoinedReads>(this)?.reads
+    if (reads === undefined || !isSetteeCoordinator(this.#link.serverVersion)) return undefined
+    return reads.batch(owned === undefined ? 'ended' : 'early')
   }
 
   /**

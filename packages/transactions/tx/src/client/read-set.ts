@@ -40,6 +40,8 @@ const maxReads = 1000
 const maxMergedKeys = 5000
 /** With more keys in one request, all reads count as reads of whole tables. */
 const maxSentKeys = 20_000
+/** Early checks repeat all reads, so they end when they have sent this many reads and keys. */
+const maxEarlyCount = 10_000
 
 /** When this process knew a transaction or a branch to be rolled back, by xid or branch id. */
 const undoneAtMs = new Map<string, number>()
@@ -54,6 +56,7 @@ export class ReadSet {
   readonly #clock: Clock
   #reads: TrackedRead[] = []
   #mergeAt = maxReads
+  #earlyCount = 0
 
   constructor(xid: string, clock: Clock) {
     this.#xid = xid
@@ -71,13 +74,16 @@ export class ReadSet {
 
   /**
    * Returns undefined if there is nothing to check.
-   * @param isFinal whether to include the reads that have not ended.
+   * @param use only `final` includes the reads that have not ended. Those of `early` are sent again.
    */
-  batch(isFinal: boolean): ReadBatch | undefined {
-    const isDue = (read: TrackedRead): boolean => isFinal || read.endedMs !== undefined
+  batch(use: 'early' | 'ended' | 'final'): ReadBatch | undefined {
+    const isEarly = use === 'early' || undefined
+    if (isEarly && this.#earlyCount > maxEarlyCount) return undefined
+    const isDue = (read: TrackedRead): boolean => use === 'final' || read.endedMs !== undefined
     const due = (this.#reads = this.#reads.filter(hasRows)).filter(isDue)
     if (due.length === 0) return undefined
     const reads = shorten(due)
+    if (isEarly) this.#earlyCount += due.length + countKeys(due)
     let checkedAt = 0
     return {
       encode: () => {
@@ -86,6 +92,7 @@ export class ReadSet {
         return encodeReads({
           reads: reads.map((one) => ({ ...one, endedAgoMs: agoOf(one) })),
           checkedAt,
+          isEarly,
         })
       },
       judge: (message) => {
@@ -102,6 +109,7 @@ export class ReadSet {
         return readConflictError(this.#xid, reads[overlapping.readIndex]!, reason)
       },
       accept: () => {
+        if (isEarly) return
         const accepted = new Set(due)
         this.#reads = this.#reads.filter((one) => !accepted.has(one))
       },
@@ -124,7 +132,9 @@ function readConflictError(
   error: string,
 ): SetteeError {
   const message = txMessageCatalog.format('tx.readConflict', { xid, error })
-  return txError('SETTEE_TX_LOCK_CONFLICT', message, { details: { xid, resourceId, table } })
+  return txError('SETTEE_TX_LOCK_CONFLICT', message, {
+    details: { xid, resourceId, table, failFast: true },
+  })
 }
 
 function hasRows({ keys, conditionColumns }: ReadRows): boolean {
@@ -138,8 +148,11 @@ function shorten(reads: readonly TrackedRead[]): readonly TrackedRead[] {
     const all = fewer.map((one) => ({ ...one, table: anyName, keys: undefined }))
     fewer = mergeByTable(all)
   }
-  const keyCount = fewer.reduce((count, { keys }) => count + (keys?.length ?? 0), 0)
-  return keyCount > maxSentKeys ? fewer.map((one) => ({ ...one, keys: undefined })) : fewer
+  return countKeys(fewer) > maxSentKeys ? fewer.map((one) => ({ ...one, keys: undefined })) : fewer
+}
+
+function countKeys(reads: readonly ReadRows[]): number {
+  return reads.reduce((count, { keys }) => count + (keys?.length ?? 0), 0)
 }
 
 function tableKeyOf({ resourceId, table }: ReadRows): string {

@@ -202,7 +202,8 @@ export class ResourceManager implements BranchPort {
   async #registerUntil(registration: BranchRegistration, deadlineMs: number): Promise<Long> {
     const { clock, random } = this.#link
     const leaderDeadlineMs = clock.monotonic() + this.#limits.requestTimeoutMs
-    let reads = registration.branchType === BranchType.AT ? this.reads.forBranch() : undefined
+    const { xid, branchType } = registration
+    const reads = branchType === BranchType.AT ? this.reads.forBranch(xid) : undefined
     for (let failures = 1; ; failures++) {
       const lockWaitMs = Math.max(Math.ceil(deadlineMs - clock.monotonic()), 0)
       const response = await this.#register(registration, lockWaitMs, reads?.encode())
@@ -210,10 +211,11 @@ export class ResourceManager implements BranchPort {
         reads?.accept()
         return response.branchId
       }
-      // The branch does not depend on the reads. They are sent again when its function ends.
-      const hasSentReads = reads !== undefined
-      reads = undefined
-      if (hasSentReads && areReadsRefused(response)) continue
+      if (reads !== undefined && areReadsRefused(response)) {
+        const conflict = reads.judge(response.msg)
+        if (conflict === undefined) continue
+        throw conflict
+      }
       const failure = this.#toError(response, registration)
       // Settee's coordinator has already waited for the lock. Seata's coordinator refuses
       // immediately, so the client polls.

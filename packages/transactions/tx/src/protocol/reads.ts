@@ -41,6 +41,8 @@ export interface SentReads {
   readonly reads: readonly SentRead[]
   /** The client has cleared the rollbacks that ended before this time of the coordinator. */
   readonly checkedAt: number
+  /** The commit will carry these reads again, so their dependencies need not be stored. */
+  readonly isEarly?: true | undefined
 }
 
 /** A rollback of rows that a read depends on. It is harmless if it ended before the read began. */
@@ -67,7 +69,7 @@ const fieldStart = '{"reads":'
 const fieldEnd = '],"checkedAt":'
 
 /** Returns a JSON object. */
-export function encodeReads({ reads, checkedAt }: SentReads): string {
+export function encodeReads({ reads, checkedAt, isEarly }: SentReads): string {
   const lists = reads.map((one) => [
     one.resourceId,
     one.database,
@@ -76,7 +78,7 @@ export function encodeReads({ reads, checkedAt }: SentReads): string {
     one.keys,
     one.conditionColumns,
   ])
-  return JSON.stringify({ reads: lists, checkedAt })
+  return JSON.stringify({ reads: lists, checkedAt, isEarly })
 }
 
 /** Puts the fields of `encodedReads` before those of the JSON object `applicationData`. */
@@ -94,8 +96,8 @@ export function hasReads(text: string): boolean {
  */
 export function splitReads(text: string): (SentReads & { readonly rest: string }) | undefined {
   const end = text.indexOf(fieldEnd)
-  const [tail, checkedAt, separator] =
-    /^(\d+)(,|\}\n?)/.exec(text.slice(end + fieldEnd.length)) ?? []
+  const [tail, checkedAt, early, separator] =
+    /^(\d+)(,"isEarly":true)?(,|\}\n?)/.exec(text.slice(end + fieldEnd.length)) ?? []
   if (end === -1 || tail === undefined) return undefined
   const { reads: lists } = parseFields(`${text.slice(0, end)}]}`)
   if (!Array.isArray(lists) || lists.length > maxSentReads || !lists.every(isRead)) return undefined
@@ -110,6 +112,7 @@ export function splitReads(text: string): (SentReads & { readonly rest: string }
       conditionColumns: conditionColumns ?? undefined,
     })),
     checkedAt: Number(checkedAt),
+    isEarly: early === undefined ? undefined : true,
     rest: separator === ',' ? `{${rest}` : rest,
   }
 }

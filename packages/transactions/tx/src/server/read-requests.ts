@@ -71,7 +71,7 @@ export function serveReads(
   const check = { reads, checkedAt, xid, now, leadingSince, resourceIdsOf }
   const { dependsOn, suspects } = checkReads(shell.state, check)
   if (suspects.length > 0) outcomes.refuse(encodeSuspects({ checkedAt: now, suspects }))
-  else if (isCommit || dependsOn.length === 0) outcomes.proceed(plain, dependsOn)
+  else if (isCommit || sent.isEarly || dependsOn.length === 0) outcomes.proceed(plain, dependsOn)
   else
     storeDependencies(
       context,
