@@ -96,7 +96,8 @@ export const txErrors = {
   // The barrier.
   SETTEE_TX_BARRIER_MISSING: {
     retryable: false,
-    summary: 'The database has no table for the barrier; the message has its DDL.',
+    summary:
+      'The table of the barrier was never created, or has been dropped; the message has the remedy.',
   },
   SETTEE_TX_BARRIER_REFUSED: {
     retryable: false,

@@ -14,6 +14,7 @@ export {
   type ConnectionOf as BarrierConnection,
   type Driver as BarrierDriver,
 } from './barrier/drivers.ts'
+export { describeDroppedTable, markOf, readMarksSql } from './barrier/sqlite-mark.ts'
 export {
   idOf as barrierIdOf,
   isTableMissing,

@@ -29,7 +29,7 @@ const statusNormal = 0
 /** log_status of a rollback marker: a row that keeps a late phase one from writing its undo log. */
 const statusFinished = 1
 
-/** The DDL that creates the undo table; safe to run at every start. */
+/** The DDL that creates the undo table, if it is missing. Run it in a migration. */
 export function mysqlUndoLogDdl(table = 'undo_log'): string {
   return `CREATE TABLE IF NOT EXISTS ${table} (
   branch_id     BIGINT       NOT NULL,

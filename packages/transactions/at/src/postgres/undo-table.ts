@@ -28,7 +28,7 @@ function insertSql(table: string, values: readonly string[]): string {
   )
 }
 
-/** The DDL that creates the undo table; safe to run at every start. */
+/** The DDL that creates the undo table, if it is missing. Run it in a migration. */
 export function postgresUndoLogDdl(table = 'undo_log'): string {
   return `CREATE TABLE IF NOT EXISTS ${table} (
   id            SERIAL       NOT NULL PRIMARY KEY,

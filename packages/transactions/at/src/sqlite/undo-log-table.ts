@@ -3,7 +3,13 @@
  * global transaction ends. Seata's equivalent: script/db/mysql.sql and
  * org.apache.seata.rm.datasource.undo.UndoLogManager.
  */
-import type { UndoLogKey } from '@settee/tx/internal/resource'
+import {
+  describeDroppedTable,
+  markOf,
+  readMarksSql,
+  txError,
+  type UndoLogKey,
+} from '@settee/tx/internal/resource'
 import type { DatabaseSync } from 'node:sqlite'
 import { checkUndoContext, undoContext } from '../undo/undo-context.ts'
 import type { BranchKey } from '../undo/undo-log.ts'
@@ -47,9 +53,34 @@ export interface UndoLogTable {
   findOld(nowMs: number, ageMs: number, limit: number): readonly UndoLogKey[]
 }
 
-/** Creates the table when it is missing. */
-export function createUndoLogTable(database: DatabaseSync): UndoLogTable {
+const sqliteBusy = 5
+
+/** An empty table in place of a dropped one would make every open rollback look finished. */
+function createOnce(database: DatabaseSync): void {
+  const mark = markOf('undo_log', database.prepare(readMarksSql).get())
+  const findTable = "SELECT 1 FROM main.sqlite_schema WHERE name = 'undo_log'"
+  if (mark.state === 'set' && database.prepare(findTable).get() === undefined) {
+    const harm = 'the changes of open transactions stay after their rollback'
+    throw txError(
+      'SETTEE_TX_SQLITE_UNUSABLE',
+      describeDroppedTable('undo_log', harm, mark.removeSql),
+    )
+  }
   database.exec(createSql)
+  try {
+    if (mark.state === 'missing') database.exec(mark.addSql)
+  } catch (error) {
+    // Another process is writing. The next start adds the mark.
+    if ((error as { readonly errcode?: number }).errcode !== sqliteBusy) throw error
+  }
+}
+
+/**
+ * Creates the table, unless the database has had it before.
+ * @throws SETTEE_TX_SQLITE_UNUSABLE if it has been dropped.
+ */
+export function createUndoLogTable(database: DatabaseSync): UndoLogTable {
+  createOnce(database)
   const insertRow = prepareExact(
     database,
     `INSERT INTO main.undo_log

@@ -18,6 +18,7 @@ import {
 } from './drivers.ts'
 import { fenceDdl, fenceRow } from './fence.ts'
 import { transitions, type SqlStatement, type State, type Store } from './rule.ts'
+import { describeDroppedTable, markOf, readMarksSql, type Mark } from './sqlite-mark.ts'
 import {
   barrierDdl,
   barrierRow,
@@ -27,11 +28,13 @@ import {
   hasCode,
   isTableMissing,
   unreadable,
+  type Dialect,
   type Statements,
 } from './table.ts'
 import { BarrierScope } from '@settee/drivers/internal/guard'
 
 const ddls = { settee_barrier: barrierDdl, tcc_fence_log: fenceDdl }
+type Table = keyof typeof ddls
 
 export function sqlStore(
   database: DriverDatabase<unknown>,
@@ -119,21 +122,30 @@ async function transact<Result>(
 function createStatements(
   database: BarrierDatabase<unknown>,
   connection: unknown,
-  table: keyof typeof ddls,
+  table: Table,
 ): Statements {
   const { dialect } = database
   async function run(sql: string): Promise<unknown> {
+    let rows: unknown
     try {
-      return await database.rowsOf(connection, sql)
+      rows = await database.rowsOf(connection, sql)
     } catch (cause) {
       if (!isTableMissing(cause, table)) throw cause
-      if (dialect !== 'sqlite') {
-        const text = `the table ${table} does not exist; create it with:\n${ddls[table](dialect)}`
-        throw txError('SETTEE_TX_BARRIER_MISSING', text, { cause })
-      }
+      const mark = dialect === 'sqlite' ? await readMark(database, connection, table) : undefined
+      if (mark === undefined || mark.state === 'set')
+        throw txError('SETTEE_TX_BARRIER_MISSING', describeMissing(dialect, table, mark), { cause })
+      for (const ddl of ddls[table](dialect).split(';\n')) await database.rowsOf(connection, ddl)
+      markedTables.get(database)?.delete(table)
+      rows = await database.rowsOf(connection, sql)
     }
-    for (const ddl of ddls[table](dialect).split(';\n')) await database.rowsOf(connection, ddl)
-    return database.rowsOf(connection, sql)
+    // Under tx.globalLock, a pool of `at` refuses a PRAGMA.
+    if (
+      dialect === 'sqlite' &&
+      branchXid() === undefined &&
+      !markedTables.get(database)?.has(table)
+    )
+      await addMark(database, connection, table)
+    return rows
   }
   async function select(sql: string): Promise<string[][]> {
     const rows = await run(sql)
@@ -141,4 +153,43 @@ function createStatements(
     return Array.from(rows, (row: object) => Object.values(row).map(String))
   }
   return { dialect, run, select }
+}
+
+/** The tables of each SQLite database that this process has marked; see sqlite-mark.ts. */
+const markedTables = new WeakMap<object, Set<Table>>()
+
+async function readMark(
+  database: BarrierDatabase<unknown>,
+  connection: unknown,
+  table: Table,
+): Promise<Mark> {
+  try {
+    return markOf(table, ((await database.rowsOf(connection, readMarksSql)) as unknown[])[0])
+  } catch {
+    // A hosted SQLite may refuse pragmas.
+    return { state: 'unavailable' }
+  }
+}
+
+async function addMark(
+  database: BarrierDatabase<unknown>,
+  connection: unknown,
+  table: Table,
+): Promise<void> {
+  const mark = await readMark(database, connection, table)
+  markedTables.getOrInsert(database, new Set()).add(table)
+  try {
+    if (mark.state === 'missing') await database.rowsOf(connection, mark.addSql)
+  } catch {
+    // A hosted SQLite may refuse to change the header.
+  }
+}
+
+function describeMissing(dialect: Dialect, table: Table, mark: Mark | undefined): string {
+  const harm = 'work that is done may run again'
+  if (mark?.state === 'set') return describeDroppedTable(table, harm, mark.removeSql)
+  return (
+    `the table ${table} does not exist. If a migration tool has dropped it, restore it from a ` +
+    `backup, because otherwise ${harm}. In a new database, create it with:\n${ddls[table](dialect)}`
+  )
 }

@@ -60,12 +60,12 @@ const createTable = (timeType: string): string => `CREATE TABLE IF NOT EXISTS se
 const createIndex =
   'CREATE INDEX IF NOT EXISTS ix_settee_barrier_created ON settee_barrier (created_at)'
 
-/** Creates the table of the barrier in PostgreSQL; safe to run at every start. */
+/** Creates the table of the barrier in PostgreSQL, if it is missing. Run it in a migration. */
 export function postgresBarrierDdl(): string {
   return `${createTable('TIMESTAMPTZ')}\n);\n${createIndex};`
 }
 
-/** Creates the table of the barrier in MySQL or MariaDB; safe to run at every start. */
+/** Creates the table of the barrier in MySQL or MariaDB, if it is missing. Run it in a migration. */
 export function mysqlBarrierDdl(): string {
   return `${createTable('DATETIME')},
   KEY ix_settee_barrier_created (created_at)
