@@ -1,5 +1,6 @@
 /** Installs the checks of writes on the libraries of a process. */
 import { trackDrizzle, trackKnex, trackKnexRaw, trackPostgresJs } from '../lazy/builders.ts'
+import { guardPrismaAdapter } from '../prisma/adapter-check.ts'
 import { installPrismaHook } from '../prisma/tracing-hook.ts'
 import type { JsSql } from '../postgres/postgres-js/driver.ts'
 import { LibraryFinder, type LibraryFile } from './find-libraries.ts'
@@ -42,6 +43,10 @@ const libraryFiles: readonly LibraryFile[] = [
   { path: 'postgres/cjs/src/query.js', hook: onQueryClass },
   { path: 'drizzle-orm/query-promise.js', isModule: true, hook: onQueryPromise },
   { path: 'drizzle-orm/query-promise.cjs', hook: onQueryPromise },
+  { path: '@prisma/adapter-pg/dist/index.mjs', isModule: true, hook: guardPrismaAdapter },
+  { path: '@prisma/adapter-pg/dist/index.js', hook: guardPrismaAdapter },
+  { path: '@prisma/adapter-mariadb/dist/index.mjs', ...mariadbModule, hook: guardPrismaAdapter },
+  { path: '@prisma/adapter-mariadb/dist/index.js', hook: guardPrismaAdapter },
   ofClass('knex/lib/query/querybuilder.js', trackKnex),
   ofClass('knex/lib/raw.js', trackKnexRaw),
 ]

@@ -11,6 +11,7 @@ import { branchError, driverError } from '../errors.ts'
 import { scopeOf } from '../guard/barrier-scope.ts'
 import { guardWrites } from '../guard/install.ts'
 import { trackPrismaClient } from '../lazy/prisma.ts'
+import { allowAdapter } from './adapter-check.ts'
 
 interface LoaderRequest {
   readonly transaction?: { readonly kind: string }
@@ -46,6 +47,7 @@ export function bindPrismaClient(client: unknown): void {
   checkAdapter(client as PrismaInternals)
   boundLoaders.add(loader)
   guardWrites()
+  allowAdapter((client as PrismaInternals)._engineConfig?.adapter ?? {})
   trackPrismaClient(client as object)
   const { request: enqueue, options } = loader
   const { singleLoader, batchLoader, batchBy } = options

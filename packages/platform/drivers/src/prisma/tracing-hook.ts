@@ -38,6 +38,15 @@ const noTracing: TracingHook = {
   runInChildSpan: (_span, run) => run(),
 }
 
+/** Set by the copy of this package that has installed the hook. */
+const calledKey: unique symbol = Symbol.for('settee.prisma.hasCalledHook')
+const shared = globalThis as { [calledKey]?: true }
+
+/** False if this process has no client, or only clients that the hook does not reach. */
+export function hasPrismaCalledHook(): boolean {
+  return shared[calledKey] === true
+}
+
 /** Installs the hook once for the process. It costs nothing unless Prisma runs. */
 export function installPrismaHook(): void {
   // An inherited property survives the `delete` with which an instrumentation is turned off.
@@ -94,10 +103,13 @@ function createHook(tracing: () => TracingHook): TracingHook {
       return tracing().getTraceParent(context)
     },
     runInChildSpan(span, run) {
+      const name = typeof span === 'object' ? span.name : undefined
+      // Only the client's own spans count, because its engine may have kept the hook.
+      if (name === 'serialize' || name === 'transaction') shared[calledKey] = true
       const result = tracing().runInChildSpan(span, run)
       // The span of an interactive transaction calls `getTraceParent` too, but sends no query.
       isAboutToSend = false
-      if (typeof span === 'object' && span.name === 'serialize') bindQuery(result as object)
+      if (name === 'serialize') bindQuery(result as object)
       return result
     },
   }
