@@ -66,6 +66,17 @@ test('a running leader records the loss, so that its replacement refuses to star
   assert.equal(await commit(await start(0, { 'cluster.accept-loss': '1' })), undefined)
 })
 
+test('only the node that accepts a loss tells its streams of it', async (t) => {
+  const { leader, start, commit, loseCommits, assertExit } = await arrange(t)
+  const followsLoss = (node) => node.journals.journal('tx').followsLoss
+  assert.equal(followsLoss(leader), false)
+  await loseCommits()
+  await commit()
+  await assertExit(lost)
+  assert.equal(followsLoss(await start(0, { 'cluster.accept-loss': '1' })), true)
+  assert.equal(followsLoss(await start(0)), false)
+})
+
 test('a follower detects the loss if the leader has died with the database', async (t) => {
   const { leader, start, loseCommits, assertExit } = await arrange(t)
   const follower = await start(1)

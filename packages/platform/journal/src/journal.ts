@@ -162,6 +162,11 @@ export interface Journal {
    * before its lease ends. Absent if no other process can become the leader.
    */
   confirm?(done: (error?: SetteeError) => void): void
+  /**
+   * @internal Whether this process knows that an operator has accepted a loss of durable records
+   * since the process last used the journal. The state may then lack decisions that clients have seen.
+   */
+  readonly followsLoss?: boolean
   stats(): JournalStats
   /** Flushes the appended records, then releases all resources. Never rejects. */
   close(): Promise<void>

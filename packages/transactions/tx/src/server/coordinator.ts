@@ -413,6 +413,9 @@ export class CoordinatorShell implements Service {
       this.#startedAt = this.#now()
     }
     this.#idGap = { after, before: this.#now() }
+    // A reserved xid may have committed in the lost records, and must not get a second outcome.
+    if (this.#options.journal.followsLoss === true && this.state.reservations.blocks.length > 0)
+      this.#propose({ kind: 'dropReservations', now: this.#now() }, ignoreReply)
     this.#phaseTwo.recover()
     for (const xid of pendingWork(this.state).ending) {
       const reason = txMessageCatalog.format('tx.restart')

@@ -139,13 +139,14 @@ test('an xid that nobody has named within its timeout is rolled back', async (t)
 })
 
 /** Restarts a coordinator that has reserved two xids with a timeout of 1 s. */
-async function startRecovered(t: TestContext) {
+async function startRecovered(t: TestContext, followsLoss = false) {
   const dir = createTemporaryFolder(t)
   const earlier = await start(t, { journal: createFileJournal({ dir }) })
   const xids = (await earlier.client.reserve(2, 1000)) as [string, string]
   await cleanUpAll(earlier.cleanUps)
   const carryPolicy = { trustsAnonymous: () => true }
-  return { xids, ...(await start(t, { journal: createFileJournal({ dir }), carryPolicy })) }
+  const journal = Object.assign(createFileJournal({ dir }), { followsLoss })
+  return { xids, ...(await start(t, { journal, carryPolicy })) }
 }
 
 test('a status query gives a recovered xid no outcome, because its commit may be lost', async (t) => {
@@ -155,6 +156,15 @@ test('a status query gives a recovered xid no outcome, because its commit may be
   assert.equal(await client.commit(xids[1]), 'Committed')
   await pass(reservationUseMs + 1001)
   for (const asker of [client, stock]) assert.equal(await asker.statusOf(xids[0]), 'Finished')
+})
+
+test('after an accepted loss, a reserved xid is unknown, and no late request rolls it back', async (t) => {
+  const { xids, client, stock, pass } = await startRecovered(t, true)
+  await assert.rejects(stock.branch(xids[0], 'item:1'))
+  assert.equal(await client.rollback(xids[1]), 'Finished')
+  for (const xid of xids) assert.equal(await client.statusOf(xid), 'Finished')
+  await pass(reservationUseMs + 1001)
+  for (const xid of xids) assert.equal(await client.statusOf(xid), 'Finished')
 })
 
 test('a message gets no position in a recovered xid that has expired', async (t) => {

@@ -68,6 +68,8 @@ export class SharedJournal implements JournalGroup, StreamLog {
   /** The epoch in which this node began to lead; 0 before that. */
   epoch = 0
   flushCount = 0
+  /** See `Journal.followsLoss`. */
+  followsLoss = false
   /** Why the database cannot be used. */
   databaseProblem: string | undefined
   readonly #options: SharedJournalOptions
@@ -177,6 +179,10 @@ export class SharedJournal implements JournalGroup, StreamLog {
       )
     }
     const { history } = view
+    const seenHistory = this.#durablePosition.history
+    this.followsLoss =
+      history > 0 &&
+      (history === this.#options.acceptedLoss || (seenHistory >= 0 && seenHistory < history))
     this.checkpoints.terms = terms
     this.#advanceWatermark(position, history)
     this.checkpoints.note(view.checkpoint, false)

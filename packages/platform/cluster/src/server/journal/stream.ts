@@ -19,6 +19,7 @@ export interface StreamLog {
   readonly flushCount: number
   readonly isCurrent: boolean
   readonly allowsEarly: boolean
+  readonly followsLoss: boolean
   append(stream: Stream, record: Uint8Array, mayLinger: boolean): void
   expedite(): void
   confirm(done: ConfirmCallback): void
@@ -64,6 +65,10 @@ export class Stream implements Journal {
 
   get allowsEarly(): boolean {
     return this.#log.allowsEarly
+  }
+
+  get followsLoss(): boolean {
+    return this.#log.followsLoss
   }
 
   saveSnapshot(): Promise<void> {
