@@ -42,6 +42,8 @@ export interface GroupRepairOptions {
   readonly isResumed?: boolean
   /** Called with the result before the first change, after which the damage no longer shows. */
   readonly beforeChange?: (repair: GroupRepair) => Promise<void>
+  /** Changes the intact data before a journal is rebuilt from it. */
+  readonly amendCut?: (cut: JournalCut) => JournalCut
 }
 
 /** The records that a stream has lost and that no snapshot covers. */
@@ -98,7 +100,7 @@ export async function repairGroup(dir: string, options: GroupRepairOptions): Pro
     await beforeChange?.(repair)
     const temporaryDir = path.join(quarantineDir, 'journal.new')
     await rm(temporaryDir, { recursive: true, force: true })
-    await writeFileJournalGroup(temporaryDir, salvage.cut)
+    await writeFileJournalGroup(temporaryDir, options.amendCut?.(salvage.cut) ?? salvage.cut)
     await files.rename(temporaryDir, rebuiltDirOf(dir))
     await files.syncDir(path.dirname(dir))
     await replaceWithRebuilt(dir, quarantineDir)

@@ -9,6 +9,7 @@ import { describeRanges, repairGroup, type GroupRepair } from '@settee/journal/i
 import { repairTables, type TablesRepair } from '@settee/journal/internal/tables-backup'
 import { quarantineDirAt, repairQueue, type QueueRepair } from '@settee/mq/internal/backup'
 import type { QueueRepairProgress } from '@settee/mq/internal/backup'
+import { dropReservedXids } from '@settee/tx/internal/backup'
 import { serverError } from '../errors.ts'
 import { refuseHalfRepaired, refuseHalfRestored } from './folder.ts'
 import { readProgress, removeProgress, writeProgress } from './repair-progress.ts'
@@ -72,7 +73,9 @@ export async function repairFolder(dir: string, options: RepairOptions): Promise
   }
   const isResumed = progress.journal !== undefined
   const journalOptions = { isDryRun, isResumed, laterRecords, quarantineDir, beforeChange }
-  const found = hasJournal && summarize(await repairGroup(journalDir, journalOptions))
+  const found =
+    hasJournal &&
+    summarize(await repairGroup(journalDir, { ...journalOptions, amendCut: dropReservedXids }))
   const journal = found && found.isDone ? (progress.journal ?? found) : found
   // If the journal repair needs a decision from the operator, nothing in the folder is changed.
   const mayChange = !isDryRun && (!journal || journal.isDone)
