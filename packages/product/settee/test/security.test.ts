@@ -207,10 +207,11 @@ for (const [index, name] of ['leader', 'follower'].entries()) {
     t.after(() => app.stop())
     const long = 'x'.repeat(500_000)
     const { send } = producer(app.context)
+    const { enqueue } = jobs(app.context)
     const work = async () => {
       assert.ok((await client(app.context, echo, { prefersLocal: false }).say(long)) === long)
       await send(news, 'message')
-      await jobs(app.context).enqueue(chore, 'run')
+      await enqueue(chore, 'run')
     }
     // On a stalled machine the first connections may be established too late.
     await until(() =>
