@@ -25,6 +25,7 @@ import {
   bindCallbacks,
   coverResults,
   override,
+  noteStatementError,
   runOutside,
   trackStatement,
 } from '../caller-context.ts'
@@ -313,8 +314,11 @@ export class PgConnection implements InternalQueryHost {
 
   /** Runs in the caller's context, as do all callbacks of the query. */
   #processHeldQuery(query: DriverQuery, caller: Caller): void {
-    const outcome = this.#handle(query, caller).catch((error: unknown) => ({ error }))
     // `pool.query` tracks its own statements.
+    const outcome = this.#handle(query, caller).catch((error: unknown) => {
+      if (!caller.isPooled) noteStatementError(query.text, error)
+      return { error }
+    })
     const tracked = caller.isPooled ? outcome : trackStatement(query.text, outcome)
     // Uses a separate tick, so that an error thrown by a callback becomes an uncaught exception.
     void tracked.then((one: Outcome) => process.nextTick(() => this.#release(query, caller, one)))

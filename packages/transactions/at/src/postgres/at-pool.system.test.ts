@@ -4,7 +4,8 @@ import { after, before, beforeEach, describe, test } from 'node:test'
 import { until } from '@settee/test-support/until'
 import type { PgResult } from '@settee/drivers/internal/postgres'
 import pg from 'pg'
-import { currentContext, PendingWork, runWithContext } from '@settee/kit'
+import { PendingWork, runWithContext } from '@settee/kit'
+import { currentPart } from '@settee/kit/internal'
 import { BranchStatus, branchXid } from '@settee/tx/internal/resource'
 import { createPostgresResource } from './postgres-resource.ts'
 import {
@@ -394,23 +395,33 @@ function testPool(): void {
     const { coordinator, pool } = fixture
     const client = await pool.connect()
     const update = 'UPDATE account SET money = money + 1 WHERE id = '
-    const { xid } = await coordinator.run(async () => {
-      const context = { ...currentContext() }
-      const pending = new PendingWork(context)
-      const ended = runWithContext(context, () => [
-        pool.query(`${update} 1`),
-        client.query({ text: `-- why\n${update} 2` }),
-        pool.transaction((own) => own.query(`${update} 3`)),
-      ])
-      await assert.rejects(
-        pending.finish(undefined, (message) => new Error(message)),
-        { message: /^UPDATE account, a statement, transaction had not ended when/ },
-      )
-      await Promise.all(ended)
-      assert.equal(await pending.finish('done', assert.fail), 'done')
-    })
-    client.release()
-    await coordinator.rollback(xid)
+    const statements = {
+      'UPDATE account': () => pool.query(`${update} 1`),
+      'a statement': () => client.query({ text: `-- why\n${update} 1` }),
+      // Its COMMIT may still be running.
+      'transaction(, a statement)?': () => pool.transaction((own) => own.query(`${update} 1`)),
+    }
+    const { beforeRegister } = coordinator
+    // The real client does this before each registration.
+    coordinator.beforeRegister = async () => currentPart()!.beginWrite('a write')
+    try {
+      for (const [name, send] of Object.entries(statements)) {
+        const context = { xid: coordinator.begin() }
+        const pending = new PendingWork(context)
+        const refused = assert.rejects(runWithContext(context, send), {
+          code: 'SETTEE_TX_NOT_AWAITED',
+        })
+        await assert.rejects(
+          pending.finish(undefined, (message) => new Error(message)),
+          { message: new RegExp(`^${name} had not ended when`) },
+        )
+        await refused
+        assert.equal(await moneyOf(1), 100)
+      }
+    } finally {
+      coordinator.beforeRegister = beforeRegister
+      client.release()
+    }
   })
 
   test('a row that begins to match meanwhile is not changed without an image', async () => {
