@@ -1,9 +1,18 @@
 /** Messages and jobs that the commit of `tx.run` carries, with a real control plane. */
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect } from 'node:net'
 import { after, before, test } from 'node:test'
 import { runWithContext } from '@settee/kit'
 import { brokerOf } from '@settee/mq/internal/module'
 import { findCoordinator } from '@settee/tx/internal/module'
+import {
+  clientFrameVersion,
+  encodeFrame,
+  FrameType,
+  MessageType,
+} from '@settee/tx/internal/protocol'
+import { ByteWriter } from '@settee/wire/internal'
 import { until } from '@settee/test-support/until'
 import { consume, createApp, jobs, producer, topic, transactions } from './index.ts'
 import { testApp, type TestedApp } from './testing.ts'
@@ -123,11 +132,38 @@ test('a transaction that times out sends nothing', async () => {
   assert.deepEqual(await readIds('slow'), [])
 })
 
+/** Commits as a Java client or 0.4.0 does, which does not ask for the check of the owner. */
+async function commitAsSeata(xid: string): Promise<void> {
+  const [host, port] = coordinator().address.split(':')
+  const socket = connect(Number(port), host)
+  const identity = { version: '2.6.0', applicationId: 'shop', transactionServiceGroup: 'group' }
+  const messages = [
+    { type: MessageType.RegisterTM, ...identity, extraData: '' },
+    { type: MessageType.GlobalCommit, xid, extraData: '' },
+  ]
+  try {
+    for (const [requestId, message] of messages.entries()) {
+      const writer = new ByteWriter()
+      encodeFrame(writer, {
+        version: clientFrameVersion,
+        frameType: FrameType.RequestSync,
+        requestId,
+        message,
+      })
+      socket.write(writer.bytes(0))
+      await once(socket, 'data')
+    }
+  } finally {
+    socket.destroy()
+  }
+}
+
 test('tx.run fails if another process has committed without its messages', async () => {
   const twin = clientsOf(await tested.add(createApp({ name: 'shop' })))
   const run = shop.tx.run({ name: 'stolen' }, async () => {
     await shop.send(topic('stolen'), 1)
-    await twin.tx.commit(shop.tx.currentXid()!)
+    await assert.rejects(twin.tx.commit(shop.tx.currentXid()!), { code: 'SETTEE_TX_PROPAGATION' })
+    await commitAsSeata(shop.tx.currentXid()!)
   })
   await assert.rejects(run, { code: 'SETTEE_TX_COMMIT_FAILED', message: /were not stored/ })
 })

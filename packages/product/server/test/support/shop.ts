@@ -3,7 +3,7 @@
  * each, whose transactions end, wait and fail as a test requires.
  */
 import { at, type SqlitePool } from '@settee/at/sqlite'
-import type { Clock } from '@settee/kit'
+import { runWithContext, type Clock } from '@settee/kit'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -119,7 +119,10 @@ export function openTestShop(address: string, clock?: Clock): TestShop {
     restart(owner) {
       owners[owner] = open(owner)
     },
-    spoil: (owner, row) => execute(fileOf(owner), `UPDATE items SET amount = 1 WHERE id = ${row}`),
+    spoil: (owner, row) =>
+      runWithContext({}, () =>
+        execute(fileOf(owner), `UPDATE items SET amount = 1 WHERE id = ${row}`),
+      ),
     amountOf(owner, row) {
       const database = new DatabaseSync(fileOf(owner))
       const found = database.prepare('SELECT amount FROM items WHERE id = ?').get(row)

@@ -139,7 +139,8 @@ test('a replica ends no branch until a failover, and then also those without an 
   const pair = await startPostgresPair({ isSynchronous: false })
   onCleanUp(t, () => pair.stop())
   const [primary, standby] = [databaseOf(pair.primary), databaseOf(pair.standby)]
-  await primary.run(tables)
+  // The three resource ids share the locks of their database, so each branch needs its own row.
+  await primary.run(`${tables}, (2, 1), (3, 1)`)
   let target = pair.primary
   const relay = await startRelay(t, () => connectTo(target.port))
   const services = await startServices(t)
@@ -147,26 +148,26 @@ test('a replica ends no branch until a failover, and then also those without an 
     services.start(id, (tx) =>
       own(t, at(tx, createPool({ ...primary.address, port }), { resourceId: id })),
     )
-  const abandon = async (id: string): Promise<string> => {
+  const abandon = async (id: string, accountId: number): Promise<string> => {
     const { tx, pool } = await start(id, pair.primary.port)
-    const xid = await services.change(pool)
+    const xid = await services.change(pool, accountId)
     await tx.close()
     await start(id, pair.standby.port)
     await services.manager.rollback(xid)
     await services.expectWaiting(xid, 'database.unusable')
     return xid
   }
-  const neverCommitted = await abandon('one')
+  const neverCommitted = await abandon('one', 1)
   await loseBranch(primary)
-  const replicated = await abandon('two')
+  const replicated = await abandon('two', 2)
   await pair.holdBack()
   await primary.run('UPDATE account SET balance = 2')
-  const lost = await services.change((await start('three', relay.port)).pool)
+  const lost = await services.change((await start('three', relay.port)).pool, 3)
   await pair.failOver()
   target = pair.standby
   await services.manager.rollback(lost)
   for (const xid of [neverCommitted, replicated, lost]) await services.expectEnd(xid)
-  assert.equal(await standby.run('SELECT balance FROM account'), 1)
+  assert.equal(await standby.run("SELECT string_agg(balance::text, ',') FROM account"), '1,1,1')
 })
 
 /** Neither login may create anything, or read the id of the server. */

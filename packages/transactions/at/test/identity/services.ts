@@ -18,8 +18,8 @@ export interface Services {
   readonly manager: Tx
   /** Resolves when the coordinator knows the pools that `open` has wrapped. */
   start<Opened>(name: string, open: (tx: Tx) => Opened): Promise<{ tx: Tx; pool: Awaited<Opened> }>
-  /** Changes account 1 in a transaction that stays open. */
-  change(pool: Pick<Pool, 'query'>): Promise<string>
+  /** Changes an account, by default the first, in a transaction that stays open. */
+  change(pool: Pick<Pool, 'query'>, accountId?: number): Promise<string>
   /** Waits until an attempt has failed with the message `code`. */
   expectWaiting(xid: string, code?: string): Promise<void>
   expectEnd(xid: string): Promise<void>
@@ -60,10 +60,10 @@ export async function startServices(t: TestContext): Promise<Services> {
       await tx.resources.port.isLockable('', 'none', 'none:1')
       return { tx, pool }
     },
-    async change(pool) {
+    async change(pool, accountId = 1) {
       const xid = await manager.begin({ name: 'purchase', timeoutMs: 600_000 })
       await runWithXid(xid, async () => {
-        await pool.query('UPDATE account SET balance = 9 WHERE id = 1')
+        await pool.query(`UPDATE account SET balance = 9 WHERE id = ${accountId}`)
       })
       return xid
     },
