@@ -26,6 +26,7 @@ const suites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'drivers/src/mysql/mysql2-connection': { 'a reset of the session': 'reset() of mysql2' },
   'drivers/src/mysql/mariadb-connection': { 'would import by itself': 'importFile() of mariadb' },
+  'drivers/src/mysql/mariadb-extra-pools': {},
   'drivers/src/mysql/mariadb-api': {
     '^a stream$': 'messages without the id of the connection',
     'errors of the server and of the driver': 'importFile() of mariadb',

@@ -80,7 +80,8 @@ function nameStatement(text: unknown): string {
 
 /**
  * Calls a pool's method that lends a connection, and counts the wait as a statement.
- * @param findBypass called directly after that method; see pool-queues.ts.
+ * @param findBypass called directly after that method; see pool-queues.ts. Without it,
+ *   `acquire` must enter the queue by itself.
  */
 export function trackAcquisition(
   callback: unknown,
@@ -92,8 +93,8 @@ export function trackAcquisition(
   if (typeof callback !== 'function') {
     const result = acquire(callback)
     if (!(result instanceof Promise)) return result
-    const leaveQueue = enterQueue(findBypass?.())
-    result.then(leaveQueue, leaveQueue)
+    const leaveQueue = findBypass && enterQueue(findBypass())
+    if (leaveQueue !== undefined) result.then(leaveQueue, leaveQueue)
     return trackStatement(undefined, result)
   }
   const acquired = Promise.withResolvers<void>()
@@ -101,7 +102,7 @@ export function trackAcquisition(
     acquired.resolve()
     return bound(...args)
   })
-  void trackStatement(undefined, acquired.promise.then(enterQueue(findBypass?.())))
+  void trackStatement(undefined, acquired.promise.then(findBypass && enterQueue(findBypass())))
   return result
 }
 

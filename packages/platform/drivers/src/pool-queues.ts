@@ -8,19 +8,19 @@ import { currentContext } from '@settee/kit/internal'
 export type Bypass = () => boolean
 
 interface QueuedCaller {
-  readonly bypass: Bypass | undefined
+  readonly bypass: Bypass
   readonly sinceMs: number
 }
 
 /** The most connections that a pool opens beyond its limit. It closes them after use. */
 export const maxExtraConnections = 4
-/** Without a bypass, a wait of this length is taken for one that will not end, in ms. */
+/** Without an extra connection, a wait of this length is taken for one that will not end, in ms. */
 const maxWaitMs = 500
 
 const queuedCallers = new Map<string, Set<QueuedCaller>>()
 
 /** Call it when the caller begins to wait, and the returned function when the wait has ended. */
-export function enterQueue(bypass?: Bypass): () => void {
+export function enterQueue(bypass: Bypass): () => void {
   const { xid } = currentContext()
   if (xid === undefined) return () => {}
   const caller = { bypass, sinceMs: performance.now() }
@@ -33,6 +33,6 @@ export function enterQueue(bypass?: Bypass): () => void {
 /** Gives `xid` the connections for which it is waiting. Returns false if one cannot be had. */
 export function makeRoomFor(xid: string): boolean {
   const isServed = ({ bypass, sinceMs }: QueuedCaller): boolean =>
-    bypass?.() === true || performance.now() - sinceMs < maxWaitMs
+    bypass() || performance.now() - sinceMs < maxWaitMs
   return [...(queuedCallers.get(xid) ?? [])].map(isServed).every(Boolean)
 }

@@ -21,6 +21,7 @@ import type {
   MariadbParameters,
   MariadbPrepared,
 } from './mariadb-driver.ts'
+import { claimStatement } from './mariadb-extra-pools.ts'
 import { prepareExecuteOf, withCallbacks, withPromise } from './mariadb-method-forms.ts'
 import { CommandRelay } from './mariadb-relay.ts'
 import { isInTransaction, MariadbSession } from './mariadb-session.ts'
@@ -263,6 +264,8 @@ export class MariadbInterception {
         method.call(this.#connection, parameters, resolve, reject)
         return
       }
+      const refusal = claimStatement(parameters)
+      if (refusal !== undefined) return reject(refusal)
       runAsCaller(parameters.opts, () => {
         const xid = branchXid() ?? this.#connectAt.outsideWrites?.xidOf(parameters.sql)
         if (xid === undefined && !this.#isInUse) {
@@ -337,6 +340,8 @@ export class MariadbInterception {
   /** The `addCommand` for streams, queries with callbacks, and commands that are not statements. */
   readonly #addCommand = (command: MariadbCommand, expectsResponse: boolean): void => {
     const parameters = command.cmdParam as MariadbParameters | undefined
+    const refusal = claimStatement(parameters)
+    if (refusal !== undefined) return command.reject?.(refusal)
     runAsCaller(parameters?.opts, () => {
       bindCommand(command)
       // In old releases of the driver, the `sql` of a ping is `null`.

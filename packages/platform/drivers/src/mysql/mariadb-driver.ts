@@ -108,6 +108,10 @@ export interface MariadbPool extends EventEmitter {
   execute: (sql: unknown, ...rest: unknown[]) => unknown
   batch: (sql: unknown, ...rest: unknown[]) => unknown
   importFile: (options: unknown, ...rest: unknown[]) => unknown
+  activeConnections(): number
+  idleConnections(): number
+  taskQueueSize(): number
+  end(): unknown
 }
 
 export interface MariadbCluster extends EventEmitter {

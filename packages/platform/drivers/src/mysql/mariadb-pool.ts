@@ -2,7 +2,7 @@
  * AT mode on the pools of `mariadb`, with either API. A connection is intercepted when the pool
  * hands it out. The pool is modified in place.
  */
-import { branchXid } from '@settee/kit/internal'
+import { branchXid, currentContext } from '@settee/kit/internal'
 import {
   bindCallbacks,
   runOutside,
@@ -18,10 +18,11 @@ import {
   type MariadbPool,
   type MariadbWrapper,
 } from './mariadb-driver.ts'
+import { claimKey, ExtraPools, type Attempt, type Done } from './mariadb-extra-pools.ts'
 import { addressOf } from './mariadb-session.ts'
 import { replaceMethods } from './replace-methods.ts'
 import type { ConnectAt, MysqlAddress, MysqlSource, OwnSession } from './session.ts'
-import { setRole } from '../guard/handles.ts'
+import { setOwner, setRole } from '../guard/handles.ts'
 import { guardWrites } from '../guard/install.ts'
 import { guardMariadbPoolMethod } from '../guard/mariadb.ts'
 
@@ -39,11 +40,14 @@ export function interceptPool(
   setRole(pool, 'wrapped')
   let open: (() => Promise<OwnSession>) | undefined
   const { batch, execute, getConnection, query } = pool
+  const extraPools = new ExtraPools(pool)
+  const hasPromises = getConnection.length === 0
   const removeListeners = pool.removeAllListeners.bind(pool)
 
   function listen(): void {
     pool.prependListener('acquire', (connection: MariadbConnection) => {
       open ??= createOpener(connection)
+      extraPools.connectionOptions ??= copyOptions(connection)
       interceptConnection(connection, connectAt)
     })
     pool.prependListener('release', (connection: MariadbConnection) => {
@@ -51,32 +55,14 @@ export function interceptPool(
     })
   }
 
-  /**
-   * Saves the caller's context, because a waiting call resumes in the context of the call that
-   * frees a connection.
-   */
-  const withCallerContext =
-    (method: MariadbPool['query']): MariadbPool['query'] =>
-    (sql, ...rest) => {
-      const isSqlString = typeof sql === 'string'
-      const sqlWithCaller =
-        isSqlString || isObject(sql) ? withCaller(isSqlString ? { sql } : sql) : sql
-      const boundRest = bindCallbacks(rest)
-      const result: unknown = runOutside(() => method.call(pool, sqlWithCaller, ...boundRest))
-      if (!(result instanceof Promise)) return result
-      return trackStatement(
-        isSqlString ? sql : (sql as { readonly sql?: unknown } | null)?.sql,
-        result,
-      )
-    }
+  const caller = { pool, extraPools, hasPromises }
   listen()
   replaceMethods(pool, {
-    query: guardMariadbPoolMethod('query', withCallerContext(query)),
-    execute: guardMariadbPoolMethod('execute', withCallerContext(execute)),
-    batch: guardMariadbPoolMethod('batch', withCallerContext(batch)),
-    importFile: getConnection.length === 0 ? importWithPromises : importWithCallbacks,
-    getConnection: (...args) =>
-      trackAcquisition(args[0], (callback) => runOutside(() => getConnection.call(pool, callback))),
+    query: guardMariadbPoolMethod('query', wrapStatementMethod(caller, query)),
+    execute: guardMariadbPoolMethod('execute', wrapStatementMethod(caller, execute)),
+    batch: guardMariadbPoolMethod('batch', wrapStatementMethod(caller, batch)),
+    importFile: hasPromises ? importWithPromises : importWithCallbacks,
+    getConnection: wrapGetConnection(caller, getConnection),
     removeAllListeners: (...args) => {
       removeListeners(...args)
       listen()
@@ -93,6 +79,93 @@ export function interceptPool(
   }
   sources.set(pool, source)
   return source
+}
+
+interface PoolCaller {
+  readonly pool: MariadbPool
+  readonly extraPools: ExtraPools
+  /** Whether the pool has the promise API. */
+  readonly hasPromises: boolean
+}
+
+/**
+ * Saves the caller's context, because a waiting call resumes in the context of the call that frees
+ * a connection.
+ */
+function wrapStatementMethod(
+  caller: PoolCaller,
+  method: MariadbPool['query'],
+): MariadbPool['query'] {
+  return (sql, ...rest) => {
+    const given = typeof sql === 'string' ? { sql } : sql
+    const options = isObject(given) ? withCaller(given) : undefined
+    const boundRest = bindCallbacks(rest)
+    const values = boundRest.filter((one) => typeof one !== 'function')
+    const attempt: Attempt = (target, claim, done) =>
+      callMethod(caller, done, (...callback) =>
+        method.call(target, { ...options, [claimKey]: claim }, ...values, ...callback),
+      )
+    const result: unknown =
+      options !== undefined && mayQueue(caller)
+        ? callWithExtras(
+            caller,
+            attempt,
+            boundRest.find((one) => typeof one === 'function'),
+          )
+        : runOutside(() => method.call(caller.pool, options ?? sql, ...boundRest))
+    if (!(result instanceof Promise)) return result
+    return trackStatement((given as { readonly sql?: unknown } | null)?.sql, result)
+  }
+}
+
+function wrapGetConnection(
+  caller: PoolCaller,
+  getConnection: MariadbPool['getConnection'],
+): MariadbPool['getConnection'] {
+  const { pool, hasPromises } = caller
+  const attempt: Attempt = (target, claim, done) => {
+    const onConnection: Done = (error, result) => {
+      const connection = result as MariadbPooled | undefined
+      if (connection !== undefined) setOwner(connection.info, pool)
+      if (connection !== undefined && !claim()) void connection.release()
+      done(error, connection)
+    }
+    callMethod(caller, onConnection, (...callback) => getConnection.call(target, ...callback))
+  }
+  const acquire = (callback: unknown): unknown =>
+    mayQueue(caller) && (hasPromises || typeof callback === 'function')
+      ? callWithExtras(caller, attempt, callback)
+      : runOutside(() => getConnection.call(pool, callback))
+  return (...args) => trackAcquisition(args[0], acquire)
+}
+
+function mayQueue({ pool }: PoolCaller): boolean {
+  return currentContext().xid !== undefined && pool.idleConnections() === 0
+}
+
+/** Makes a call of either API, and passes its outcome to `done`. */
+function callMethod(
+  { hasPromises }: PoolCaller,
+  done: Done,
+  call: (...callback: Done[]) => unknown,
+): void {
+  if (hasPromises) (call() as Promise<unknown>).then((result) => done(null, result), done)
+  else call(done)
+}
+
+/** Returns the outcome as the pool's API does. */
+function callWithExtras(
+  { extraPools, hasPromises }: PoolCaller,
+  attempt: Attempt,
+  callback: unknown,
+): Promise<unknown> | undefined {
+  if (!hasPromises) {
+    extraPools.call(attempt, (callback ?? (() => {})) as Done)
+    return undefined
+  }
+  const { promise, resolve, reject } = Promise.withResolvers<unknown>()
+  extraPools.call(attempt, (error, result) => (error === null ? resolve(result) : reject(error)))
+  return promise
 }
 
 /** Replaces the pool's `importFile`, which would lose the caller's context. */
@@ -146,6 +219,7 @@ async function borrowOnce(pool: MariadbPool): Promise<void> {
 
 /** The members that a pooled connection has in both APIs. */
 interface MariadbPooled {
+  readonly info: object
   importFile(options: unknown, callback?: (error: unknown) => void): unknown
   release(): unknown
 }
@@ -177,13 +251,16 @@ export function interceptSingle(wrapper: MariadbWrapper, connectAt: ConnectAt): 
   }
 }
 
+function copyOptions({ opts }: MariadbConnection): object {
+  // The options object is also an emitter, whose listeners must not be copied.
+  return Object.fromEntries(Object.entries(opts).filter(([name]) => !name.startsWith('_')))
+}
+
 /** Opens connections for phase two, with the options that `connection` has now. */
 function createOpener(connection: MariadbConnection): () => Promise<OwnSession> {
   const Connection = connection.constructor as new (options: object) => MariadbConnection
-  // The options object is also an emitter, whose listeners must not be copied.
-  const options = Object.entries(connection.opts).filter(([name]) => !name.startsWith('_'))
   const phaseTwoOptions = {
-    ...Object.fromEntries(options),
+    ...copyOptions(connection),
     charset: undefined,
     collation: undefined,
     initSql: undefined,

@@ -10,8 +10,7 @@ const take = 'UPDATE account SET money = money - 1 WHERE id = 1'
 const buy = (bank, sql = take) =>
   elsewhere(() => bank.tx.run({ name: 'buy' }, () => bank.transaction((query) => query(sql))))
 
-/** @param opensExtraConnections whether the pool can exceed its limit for the holder. */
-export function testWaits(driver, open, opensExtraConnections) {
+export function testWaits(driver, open) {
   test(`${driver}: a local transaction waits for the holder, whatever else that one does`, async () => {
     await using bank = await openBank(open)
     for (const sql of [take, 'SELECT * FROM account WHERE id = 1 FOR UPDATE']) {
@@ -43,18 +42,45 @@ export function testWaits(driver, open, opensExtraConnections) {
     }
   })
 
+  testFullPool(driver, open)
+}
+
+function testFullPool(driver, open) {
   test(`${driver}: buyers that occupy the whole pool do not block the holder`, async () => {
     await using bank = await openBank(open)
     await bank.reset()
-    const options = { name: 'buy', retryOnConflict: !opensExtraConnections }
     const buyer = (id) =>
-      bank.tx.run(options, async () => {
+      bank.tx.run({ name: 'buy' }, async () => {
         await bank.transaction((query) => query(take))
+        // The next buyer takes the connection that has become free.
+        await sleep(10)
+        assert.equal((await bank.query('SELECT id FROM entry WHERE id = $1', [1])).length, 1)
         await bank.query('INSERT INTO entry VALUES ($1, 1, 1)', [10 + id])
       })
-    const count = opensExtraConnections ? 20 : 5
-    await Promise.all(Array.from({ length: count }, (_, id) => elsewhere(() => buyer(id))))
-    assert.deepEqual(await bank.money(), [100 - count, 100, 100])
+    await Promise.all(Array.from({ length: 20 }, (_, id) => elsewhere(() => buyer(id))))
+    assert.deepEqual(await bank.money(), [80, 100, 100])
+    assert.equal((await bank.query('SELECT id FROM entry')).length, 22)
+  })
+
+  test(`${driver}: a waiter names the pool if the extra connections are not enough`, async () => {
+    await using bank = await openBank(open)
+    await bank.reset()
+    const holder = await bank.hold(take)
+    const buyers = Array.from({ length: 3 }, () => buy(bank).catch((error) => error))
+    await bank.untilLockWaiters(1)
+    const allOpen = Promise.withResolvers()
+    let openCount = 0
+    const openOne = () =>
+      bank.transaction(() => (++openCount === 5 ? allOpen.resolve() : allOpen.promise))
+    await holder.commit(() => Promise.all(Array.from({ length: 5 }, openOne)))
+    const errors = (await Promise.all(buyers)).filter((one) => one instanceof Error)
+    assert.notEqual(errors.length, 0)
+    for (const { code, message } of errors) {
+      assert.equal(code, conflict.code)
+      assert.match(message, /exhausted pool.*retryOnConflict: true/)
+      assert.doesNotMatch(message, /waits for a row|lockWaitMs/)
+    }
+    assert.deepEqual(await bank.money(), [99 - (3 - errors.length), 100, 100])
   })
 }
 

@@ -5,6 +5,7 @@ import { internalTypes } from '../pg-internals.ts'
 import { JsStatements, type Send } from '../prepared/js-statements.ts'
 import type { JsField, JsQuery, JsResponse, JsResult, JsRoot, JsSql } from './driver.ts'
 import { sendInternal, type LeaseLike } from './lease.ts'
+import { leaseFromPool, needsLease } from './pool-leases.ts'
 import { exemptFromTransforms, type PlainColumns } from './transforms.ts'
 
 /** Adapts the root function to a `pg` pool, for internal statements on any connection. */
@@ -12,8 +13,14 @@ export function asPool(sql: JsRoot): Omit<PgPool, 'connect'> {
   const { host, port, database } = sql.options
   return {
     options: { host: host[0], port: port[0], database },
-    query: (query) => inDriver(() => runInternal(sql, sql, query)),
+    query: (query) =>
+      inDriver(() => (needsLease(sql) ? runOnLease(sql, query) : runInternal(sql, sql, query))),
   }
+}
+
+async function runOnLease(sql: JsRoot, query: PgQuery): Promise<PgResult> {
+  const lease = await leaseFromPool(sql)
+  return runInternal(sql, lease.sql, query).finally(() => lease.release())
 }
 
 /** Adapts a leased connection to a `pg` client, for internal statements. */

@@ -63,6 +63,8 @@ export interface JsOptions {
   readonly host: readonly string[]
   readonly port: readonly number[]
   readonly database: string
+  /** The number of connections in the pool. */
+  readonly max: number
   readonly path?: string | false
   readonly prepare?: boolean
   readonly serializers?: Readonly<Record<number, ((value: unknown) => unknown) | undefined>>

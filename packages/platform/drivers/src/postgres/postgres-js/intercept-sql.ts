@@ -8,7 +8,6 @@ import { branchXid, isMissingAwaitReported } from '@settee/kit/internal'
 import { override, runOutside, trackStatement } from '../../caller-context.ts'
 import { branchError } from '../../errors.ts'
 import { outsideXid } from '../../outside-writes.ts'
-import { enterQueue } from '../../pool-queues.ts'
 import { refuse } from '../../refuse.ts'
 import { runForStatement } from '../../watch-statement.ts'
 import type { OnRead, SqlMode } from '../mode.ts'
@@ -20,8 +19,8 @@ import { isTemplate, JsConnection, type Work } from './connection.ts'
 import type { JsEndOptions, JsQuery, JsRoot, JsSql } from './driver.ts'
 import { releaseUnlessFenced } from './fence.ts'
 import { hookQueries, hasQueryHook, type Run } from './query-hook.ts'
-import { leaseConnection } from './lease.ts'
 import { createOutsideRunFactory, outsideXidOf } from './outside-scope.ts'
+import { countExclusiveUse, leaseFromPool, needsLease } from './pool-leases.ts'
 import { toInternalQuery } from './query-text.ts'
 import { watchQuery } from './watch-query.ts'
 
@@ -46,7 +45,7 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
   async function withLease<Result>(
     work: (connection: JsConnection) => Promise<Result>,
   ): Promise<Result> {
-    const lease = await leaseConnection(sql).finally(enterQueue())
+    const lease = await leaseFromPool(sql)
     try {
       return await work(new JsConnection(environment, sql, lease))
     } finally {
@@ -64,8 +63,9 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
     try {
       const result = await pending
       statement?.enterDriver()
-      if (result === undefined) sendTracked(query, send)
-      else await deliverResult(sql, query, result)
+      if (result !== undefined) await deliverResult(sql, query, result)
+      else if (needsLease(sql)) await sendOnLease(sql, query)
+      else sendTracked(query, send)
     } catch (error) {
       query.reject(error)
       if (isMissingAwaitReported()) query.catch(ignoreError)
@@ -91,7 +91,7 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
     const runOf = createOutsideRunFactory(environment, sql)
     return begin(...args.slice(0, -1), (scope: JsSql) =>
       work(wrapOutsideScope(scope, runOf) as never),
-    )
+    ).finally(countExclusiveUse(sql))
   })
   interceptReserve(environment, sql)
   // The connections of these methods outlive the transaction in which they are opened.
@@ -104,12 +104,19 @@ function interceptReserve(environment: SqlMode, sql: JsRoot): void {
   const reserve = sql.reserve.bind(sql)
   override(sql, 'reserve', async () => {
     if (branchXid() !== undefined) {
-      const lease = await trackStatement('reserve', leaseConnection(sql))
+      const lease = await trackStatement('reserve', leaseFromPool(sql))
       return new JsConnection(environment, sql, lease).reserve()
     }
-    const reserved = await reserve()
+    const endUse = countExclusiveUse(sql)
+    const reserved = await reserve().catch((error: unknown) => {
+      endUse()
+      throw error
+    })
     const { release } = reserved
-    reserved.release = () => releaseUnlessFenced(release)
+    reserved.release = () => {
+      endUse()
+      releaseUnlessFenced(release)
+    }
     return wrapOutsideScope(reserved, createOutsideRunFactory(environment, sql))
   })
 }
@@ -195,6 +202,12 @@ function wrapOutsideScope<Sql extends JsSql & { savepoint?: Work }>(
     return savepoint(...args.slice(0, -1), wrappedWork as never)
   })
   return scope
+}
+
+async function sendOnLease(sql: JsRoot, query: JsQuery): Promise<void> {
+  const lease = await trackStatement(query.strings[0], leaseFromPool(sql))
+  sendTracked(query, () => runOutside(() => void lease.sql.unsafe('').handler(query)))
+  lease.release()
 }
 
 /** A function that nobody awaits may write after this read, so the transaction waits for it. */

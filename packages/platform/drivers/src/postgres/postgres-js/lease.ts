@@ -133,18 +133,36 @@ function socketKeyOf(backend: Backend): object {
   return socketKeys.get(backend)!
 }
 
-/** Leases an exclusive connection. */
-export async function leaseConnection(root: JsRoot): Promise<Lease> {
+/**
+ * Leases an exclusive connection.
+ * @param pool the function that has the connection: `root`, or a clone of it.
+ */
+export async function leaseConnection(root: JsRoot, pool: JsRoot = root): Promise<Lease> {
   for (;;) {
     const { promise, resolve, reject } = Promise.withResolvers<Lease | undefined>()
     const onexecute = (socket: JsSocket): void => resolve(new Lease(root, socket, leaseQuery))
-    const leaseQuery = root.unsafe('', [], { onexecute })
+    const leaseQuery = pool.unsafe('', [], { onexecute })
     // `onexecute` is not called if the query has to wait on a connection whose pipeline is full. In
     // that case, try again.
     sendInternal(leaseQuery).then(() => resolve(undefined), reject)
     const lease = await promise
     if (lease !== undefined) return lease
   }
+}
+
+/**
+ * postgres.js has no API to clone an `sql` function. But `listen` creates a clone with the same
+ * options and a single connection, before it checks its channel name.
+ */
+export function cloneSql({ listen }: JsRoot): JsRoot {
+  const { sql: listenerSql } = listen
+  listen.sql = undefined
+  listen({}).catch(ignoreError)
+  const clone = listen.sql!
+  listen.sql = listenerSql
+  // The default handler would subscribe to the application's channels again.
+  clone.options.onclose = undefined
+  return clone
 }
 
 /** Sends a query, bypassing the hook, which recognises queries by their handlers. */

@@ -5,7 +5,7 @@ import { ignoreError } from '../pg-driver.ts'
 import type { PgSingle } from '../spare-connection.ts'
 import { asClient } from './as-pg.ts'
 import type { JsOptions, JsRoot } from './driver.ts'
-import { leaseConnection } from './lease.ts'
+import { cloneSql, leaseConnection } from './lease.ts'
 
 /** @param limit the timeout for connecting. */
 export function openSeparateSql(sql: JsRoot, limit: AnswerLimit): PgSingle {
@@ -52,19 +52,4 @@ function createDial(): NonNullable<JsOptions['socket']> {
     // postgres.js reads these properties to verify the TLS certificate.
     return Object.assign(connect(port, host), { host, port })
   }
-}
-
-/**
- * postgres.js has no API to clone an `sql` function. But `listen` creates a clone with the same
- * options and a single connection, before it checks its channel name.
- */
-function cloneSql({ listen }: JsRoot): JsRoot {
-  const { sql: listenerSql } = listen
-  listen.sql = undefined
-  listen({}).catch(ignoreError)
-  const clone = listen.sql!
-  listen.sql = listenerSql
-  // The default handler would subscribe to the application's channels again.
-  clone.options.onclose = undefined
-  return clone
 }
