@@ -59,12 +59,21 @@ export function isConflict(error: unknown): boolean {
     .some((one) => isSetteeError(one, 'SETTEE_TX_LOCK_CONFLICT'))
 }
 
+/** A call of `tx.afterCommit`. */
+interface DeferredWork {
+  /** Set when a local transaction that was open during the call has been rolled back. */
+  isDropped: boolean
+}
+
+const noWork: readonly DeferredWork[] = []
+
 export class ScopePart {
   readonly scope: TransactionScope
   readonly #parent: ScopePart | undefined
   /** The branches, and the calls that may have registered some. */
   #writeCount = 0
   #hasCalled = false
+  #deferredWork: DeferredWork[] | undefined
   #failure: { readonly name: string; readonly error: unknown } | undefined
 
   constructor(scope: TransactionScope, parent: ScopePart | undefined) {
@@ -94,6 +103,16 @@ export class ScopePart {
   /** Whether this part or one around it has failed. */
   get hasFailed(): boolean {
     return this.#failure !== undefined || this.#parent?.hasFailed === true
+  }
+
+  /** The work of this part and of those within it, in the order of the calls. */
+  get deferredWork(): readonly DeferredWork[] {
+    return this.#deferredWork ?? noWork
+  }
+
+  addDeferredWork(work: DeferredWork): void {
+    ;(this.#deferredWork ??= []).push(work)
+    this.#parent?.addDeferredWork(work)
   }
 
   /** Returns a new part within this one, and the context in which its function must run. */

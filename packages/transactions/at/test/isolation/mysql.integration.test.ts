@@ -4,6 +4,7 @@ import { uniqueDatabaseName } from '@settee/databases/shared'
 import { shareTestMysql } from '@settee/test-support/mysql'
 import mariadb from 'mariadb'
 import { createPool } from 'mysql2/promise'
+import { testAfterCommit } from './after-commit.ts'
 import { byHand } from './bank.ts'
 import { testReads } from './reads.ts'
 import { testRepetitions, testWaits } from './waits.ts'
@@ -42,8 +43,10 @@ const openMariadb = openWith(
 )
 
 testReads('mysql2', openMysql2)
-testWaits('mysql2', openMysql2, true)
+testWaits('mysql2', openMysql2)
 testRepetitions('mysql2', openMysql2)
+testAfterCommit('mysql2', openMysql2)
 testReads('mariadb', openMariadb)
-testWaits('mariadb', openMariadb, false)
+testWaits('mariadb', openMariadb)
 testRepetitions('mariadb', openMariadb)
+testAfterCommit('mariadb', openMariadb)

@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test'
 import { sharePostgres, uniqueDatabaseName } from '@settee/databases/shared'
 import pg from 'pg'
 import postgres from 'postgres'
+import { testAfterCommit } from './after-commit.ts'
 import { byHand, conflict, elsewhere, openBank } from './bank.ts'
 import { testReads } from './reads.ts'
 import { testRepetitions, testWaits } from './waits.ts'
@@ -44,11 +45,13 @@ async function openPostgresJs(tx) {
 }
 
 testReads('pg', openPg)
-testWaits('pg', openPg, true)
+testWaits('pg', openPg)
 testRepetitions('pg', openPg)
+testAfterCommit('pg', openPg)
 testReads('postgres', openPostgresJs)
-testWaits('postgres', openPostgresJs, false)
+testWaits('postgres', openPostgresJs)
 testRepetitions('postgres', openPostgresJs)
+testAfterCommit('postgres', openPostgresJs)
 
 test('two addresses of one database share their locks and their read checks', async () => {
   await using bank = await openBank(openPg)

@@ -2,6 +2,7 @@ import { at } from '@settee/at/sqlite'
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
+import { testAfterCommit } from './after-commit.ts'
 import { byHand, conflict, openBank } from './bank.ts'
 import { testReads } from './reads.ts'
 
@@ -16,6 +17,7 @@ async function openSqlite(tx) {
 }
 
 testReads('node:sqlite', openSqlite)
+testAfterCommit('node:sqlite', openSqlite, { tracksSavepoints: false })
 
 const credit = 'UPDATE account SET money = 1000 WHERE id = 1'
 const readCredit = 'SELECT money FROM account WHERE id = 1'

@@ -10,7 +10,6 @@ import {
   systemClock,
   withoutXid,
   type Logger,
-  type ScopePart,
   type TransactionScope,
 } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
@@ -27,7 +26,7 @@ interface AfterCommitPorts {
 type Outcome = Exclude<TransactionStatus['status'], 'active'>
 
 interface Waiting {
-  readonly part: ScopePart | undefined
+  readonly isWanted: () => boolean
   readonly start: () => void
 }
 
@@ -55,18 +54,21 @@ export class AfterCommit {
     const start = (): void => this.#track(xid, async () => runWithContext(outside, work))
     if (xid === undefined) return start()
     const part = currentPart(context)
+    const deferred = { isDropped: false }
+    part?.addDeferredWork(deferred)
+    const isWanted = (): boolean => !deferred.isDropped && part?.hasFailed !== true
     let scope = part?.scope
     while (scope?.outer !== undefined) scope = scope.outer
-    if (scope?.owner === undefined) return this.#watch(xid, { part, start })
+    if (scope?.owner === undefined) return this.#watch(xid, { isWanted, start })
     const onOutcome = (outcome: Outcome): void => {
-      if (outcome === 'unknown') this.#watch(xid, { part, start })
-      else if (outcome === 'committed' && !part!.hasFailed) start()
+      if (outcome === 'unknown') this.#watch(xid, { isWanted, start })
+      else if (outcome === 'committed' && isWanted()) start()
     }
     const state = ofOwnTransactions.get(scope)
     if (typeof state === 'string') onOutcome(state)
     else if (state !== undefined) state.push(onOutcome)
     // Few transactions have such work, so `settle` keeps nothing for the others.
-    else if (scope.hasEnded) this.#watch(xid, { part, start })
+    else if (scope.hasEnded) this.#watch(xid, { isWanted, start })
     else ofOwnTransactions.set(scope, [onOutcome])
   }
 
@@ -99,7 +101,7 @@ export class AfterCommit {
     this.#track(xid, async () => {
       const outcome = await runWithContext({}, () => this.#awaitOutcome(xid))
       this.#waiting.delete(xid)
-      const wanted = waiting.filter(({ part }) => part?.hasFailed !== true)
+      const wanted = waiting.filter(({ isWanted }) => isWanted())
       if (outcome === 'committed') for (const { start } of wanted) start()
       if (outcome !== 'unknown' || wanted.length === 0) return
       const why = this.#isClosing
