@@ -114,6 +114,20 @@ suite('a lazy write', () => {
     })
   }
 
+  test("in a barrier on Prisma's interactive transaction must start", async () => {
+    const once = barrier<GeneratedClient>({
+      dialect: 'postgres',
+      transaction: (work) => prisma.$transaction(work),
+      rowsOf: (local, sql) => local.$queryRawUnsafe(sql),
+    })
+    const create = (local: GeneratedClient) => local.entry.create({ data: { id: ++lastId } })
+    await assert.rejects(
+      once('k', (local) => void create(local)),
+      neverStarted,
+    )
+    assert.ok((await once('k', create)) && (await isStored(lastId)))
+  })
+
   test("in Prisma's interactive transaction must start", async () => {
     const create = (local: GeneratedClient) => local.entry.create({ data: { id: ++lastId } })
     await assert.rejects(

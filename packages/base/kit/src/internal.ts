@@ -41,5 +41,5 @@ export {
 export type { ScopeCheck, ScopeCoordinator } from './request/transaction-scope.ts'
 export type { ScopePart, TransactionScope } from './request/transaction-scope.ts'
 export { createAtFirstUse, isFirstUseInRequest } from './request/first-use.ts'
-export { tolerateRefusal } from './request/tolerated-refusals.ts'
+export { noteAwaited, tolerateRefusal } from './request/tolerated-refusals.ts'
 export { findReleaseRefusal, isOlderRelease, previousRelease, release } from './release.ts'

@@ -40,6 +40,10 @@ const guardedStatements = new WeakSet<object>()
 export function guardMariadbConnection(connection: object): void {
   for (const name of statementMethods)
     hookMethod(connection, name, (method) => guardConnection(connectionKind, method))
+  for (const name of ['beginTransaction', 'commit', 'rollback']) {
+    const kind = { ...connectionKind, textOf: () => name.replace('Transaction', '') }
+    hookMethod(connection, name, (method) => guardConnection(kind, method))
+  }
   hookMethod(connection, 'queryStream', (method) =>
     guardConnection({ ...connectionKind, fail: failStream }, method),
   )

@@ -127,7 +127,15 @@ const clientKind: HandleKind<object> = {
 /** Makes the pool of AT mode use the transaction of a barrier that runs on it. */
 export function guardSqlitePool(pool: Queries & { transaction: Method }): void {
   const { query, transaction } = pool
-  pool.query = joinBarrier('query', query).bind(pool)
+  const poolKind: HandleKind<object> = {
+    ...clientKind,
+    databaseOf() {
+      const own = scopeOf(currentContext())?.connection
+      return own !== undefined && ownerOf(own.handle) === pool ? 'main' : 'another'
+    },
+  }
+  setRole(pool, 'wrapped')
+  pool.query = joinBarrier('query', guardConnection(poolKind, query)).bind(pool)
   pool.transaction = (run: (client: Queries) => unknown) => {
     if (scopeOf(currentContext()) === undefined) return transaction(run)
     return transaction((client: Queries) => {

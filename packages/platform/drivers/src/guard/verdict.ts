@@ -7,7 +7,7 @@ import { branchError } from '../errors.ts'
 import { refuse } from '../refuse.ts'
 import { scopeOf, type BarrierScope } from './barrier-scope.ts'
 import { roleOf } from './handles.ts'
-import { isWrite, type SqlDialect } from './write-statement.ts'
+import { endsTransaction, isWrite, type SqlDialect } from './write-statement.ts'
 
 /** A statement that is about to be sent. */
 export interface Statement {
@@ -40,7 +40,7 @@ export function toRoutedContext(context: RequestContext): RequestContext {
 
 /** Records the connection of a barrier, if the statement is its claim. */
 export function noteClaim(scope: BarrierScope, statement: Statement, receiver: object): void {
-  if (scope.connection !== undefined || scope.isOpen) return
+  if (scope.connection !== undefined || scope.isOpen || scope.hasFailed) return
   if (barrierTable.test(statement.text ?? '')) scope.connection = { ...statement, receiver }
 }
 
@@ -50,15 +50,18 @@ export function findRefusal(context: RequestContext, statement: Statement): Erro
   const role = roleOf(handle)
   const escapesTransaction =
     role === undefined && isInTransaction(context) && !hasJoined(context, statement)
-  const scope = findScopeOnDatabase(scopeOf(context), statement)
+  const innermost = scopeOf(context)
+  const scope = findScopeOnDatabase(innermost, statement)
   const isOwnConnection = scope?.connection?.handle === handle
+  if (isOwnConnection && scope === innermost && scope!.isOpen && endsTransaction(text, dialect))
+    return scope!.noteRefusal(endsBarrierError())
   const escapesBarrier = isOwnConnection
-    ? scope!.abort !== undefined
+    ? scope!.abort !== undefined || scope!.hasFailed
     : scope !== undefined && role !== 'outside'
   if (!escapesTransaction && !escapesBarrier) return undefined
   if (text !== undefined && (!isWrite(text, dialect) || stateTable.test(text))) return undefined
   if (!escapesBarrier) return unwrappedError(context, statement)
-  return isOwnConnection ? scope!.createAbortError(scope!.abort!.cause) : besideBarrierError()
+  return barrierError(scope!, isOwnConnection)
 }
 
 /** The xid that the open local transaction of a connection has passed to the database proxy. */
@@ -85,8 +88,9 @@ function findScopeOnDatabase(
 ): BarrierScope | undefined {
   for (let scope = innermost; scope !== undefined; scope = scope.outer) {
     const own = scope.connection
-    if (own?.handle === handle && (scope.isOpen || scope === innermost)) return scope
-    if (!scope.isOpen || own?.dialect !== dialect) continue
+    const isCovering = scope.isOpen || scope.hasFailed
+    if (own?.handle === handle && (isCovering || scope === innermost)) return scope
+    if (!isCovering || own?.dialect !== dialect) continue
     if (!database || !own.database || database === own.database) return scope
   }
   return undefined
@@ -109,7 +113,23 @@ function unwrappedError(context: RequestContext, { driver }: Statement): Error {
   return error
 }
 
-function besideBarrierError(): Error {
+function endsBarrierError(): Error {
+  return branchError(
+    'SETTEE_TX_UNSUPPORTED_SQL',
+    'a statement inside a barrier was refused: it begins or ends a transaction, so half of the ' +
+      'work could commit; remove BEGIN, COMMIT and ROLLBACK, because the barrier sends them, or use ' +
+      'a SAVEPOINT. On MySQL, also move schema changes and LOCK TABLES out of the barrier',
+  )
+}
+
+function barrierError(scope: BarrierScope, isOwnConnection: boolean): Error {
+  if (scope.hasFailed) {
+    const message =
+      'a write was refused, because the barrier whose function began it has failed, and a retry ' +
+      'would repeat it; to write after the failure, catch the error outside the barrier'
+    return tolerateRefusal(branchError('SETTEE_TX_UNSUPPORTED_SQL', message))
+  }
+  if (isOwnConnection) return scope.createAbortError(scope.abort!.cause)
   return branchError(
     'SETTEE_TX_UNSUPPORTED_SQL',
     'a write inside a barrier was refused: it uses another connection or transaction than the ' +

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { isWrite, type SqlDialect } from './write-statement.ts'
+import { endsTransaction, isWrite, type SqlDialect } from './write-statement.ts'
 
 const cases: Record<SqlDialect, { reads: string[]; writes: string[] }> = {
   postgres: {
@@ -48,5 +48,27 @@ for (const [dialect, { reads, writes }] of Object.entries(cases)) {
   test(`tells the writes of ${dialect} from its reads`, () => {
     const found = [...reads, ...writes].filter((text) => isWrite(text, dialect as SqlDialect))
     assert.deepEqual(found, writes)
+  })
+}
+
+const controls: Record<SqlDialect, { ends: string[]; keeps: string[] }> = {
+  postgres: {
+    ends: ['/* a */ begin', 'UPDATE t SET n = 1; COMMIT', 'END', 'ABORT', 'ROLLBACK AND CHAIN'],
+    keeps: ['ROLLBACK WORK TO a', "SELECT '; COMMIT'", 'DO $$ BEGIN NULL; END $$', 'TRUNCATE t'],
+  },
+  mysql: {
+    ends: ['START TRANSACTION', 'SET @@autocommit=1', 'TRUNCATE t', 'CREATE TABLE t (n INT)'],
+    keeps: ['SAVEPOINT a', 'CREATE TEMPORARY TABLE t (n INT)', 'BEGIN NOT ATOMIC DO 1; END'],
+  },
+  sqlite: {
+    ends: ['BEGIN IMMEDIATE', 'END'],
+    keeps: ['ROLLBACK TO a', 'CREATE TRIGGER a AFTER INSERT ON t BEGIN DELETE FROM u; END'],
+  },
+}
+
+for (const [dialect, { ends, keeps }] of Object.entries(controls)) {
+  test(`finds the statements of ${dialect} that begin or end a transaction`, () => {
+    const found = [...keeps, ...ends].filter((text) => endsTransaction(text, dialect as SqlDialect))
+    assert.deepEqual(found, ends)
   })
 }

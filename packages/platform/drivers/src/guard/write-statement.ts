@@ -39,6 +39,7 @@ const harmlessWords = new Set(
   kill`.split(/\s+/),
 )
 const plainSelect = /^\s*select\b/i
+const plainStatement = /^\s*(?:select|insert|update|delete)\b[^;]*$/i
 const mayHideWrite = /;|\binto\b/i
 const firstWord = /^[\s(]*([a-z]+)/i
 const changeAfterParenthesis = /[()]\s*(?:insert|update|delete|merge|replace)\b(?!\s*\()/i
@@ -52,6 +53,24 @@ export function isWrite(text: string, dialect: SqlDialect): boolean {
   if (plainSelect.test(text) && !mayHideWrite.test(text)) return false
   const statements = text.replace(opaqueParts[dialect], ' ').split(';')
   return statements.some((statement) => isWritingStatement(statement, dialect))
+}
+
+const commonControl = String.raw`begin(?!\s+not\s+atomic)|start\s+transaction|commit|rollback(?!\s+(?:\w+\s+)?to\b)`
+/** In a CREATE, END closes the body of a trigger or function. */
+const end = String.raw`end(?<!\bcreate\b[^]*)`
+const implicitCommit = String.raw`(?:create|drop)(?!\s+(?:or\s+replace\s+)?temporary|\s+prepare)|alter|rename|truncate|lock`
+const statementOf = (...starts: string[]): RegExp =>
+  new RegExp(String.raw`(?:^|;)\s*(?:${starts.join('|')})\b`, 'i')
+const transactionControl: Readonly<Record<SqlDialect, RegExp>> = {
+  postgres: statementOf(commonControl, end, 'abort', String.raw`prepare\s+transaction`),
+  mysql: statementOf(commonControl, implicitCommit, String.raw`set\b[^;]*\bautocommit(?=\s*:?=)`),
+  sqlite: statementOf(commonControl, end),
+}
+
+/** Whether the text begins or ends a transaction. Savepoints do neither. */
+export function endsTransaction(text: string | undefined, dialect: SqlDialect): boolean {
+  if (text === undefined || plainStatement.test(text)) return false
+  return transactionControl[dialect].test(text.replace(opaqueParts[dialect], ' '))
 }
 
 function isWritingStatement(code: string, dialect: SqlDialect): boolean {

@@ -1,9 +1,8 @@
 /** Counts the lazy writes of Drizzle, Knex and `postgres`, through the prototypes of their queries. */
-import { currentContext } from '@settee/kit/internal'
 import { override } from '../caller-context.ts'
 import { hookMethod, type Method } from '../guard/handles.ts'
 import type { JsQuery } from '../postgres/postgres-js/driver.ts'
-import { expectStart, writeVerbOf } from './unstarted-write.ts'
+import { countsWrites, expectStart, writeVerbOf } from './unstarted-write.ts'
 
 const unstarted = new WeakMap<object, () => void>()
 
@@ -41,7 +40,7 @@ function onAssignment<Query>(
         enumerable: true,
         writable: true,
       })
-      if (currentContext().xid !== undefined) listener(this)
+      if (countsWrites()) listener(this)
     },
   })
 }

@@ -1,8 +1,7 @@
 /** Counts the lazy writes of one Prisma client. */
-import { currentContext } from '@settee/kit/internal'
 import { override } from '../caller-context.ts'
 import { hookMethod, type Method } from '../guard/handles.ts'
-import { expectStart, writeVerbOf } from './unstarted-write.ts'
+import { countsWrites, expectStart, writeVerbOf } from './unstarted-write.ts'
 
 interface Operation {
   readonly model?: string
@@ -71,7 +70,7 @@ function trackInteractive(createClient: Method): Method {
     })
   return function (this: object, ...args: unknown[]) {
     const client = createClient.apply(this, args) as object
-    if (currentContext().xid === undefined) return client
+    if (!countsWrites()) return client
     return new Proxy(client, {
       get(target, key) {
         const value: unknown = Reflect.get(target, key)

@@ -3,14 +3,23 @@
  * reaches a driver, so it is counted when it is built, and its transaction fails unless it starts.
  */
 import { currentContext, trackFailure } from '@settee/kit/internal'
+import { branchError } from '../errors.ts'
+import { scopeOf } from '../guard/barrier-scope.ts'
 
-/** Returns the function to call when the write starts; undefined outside global transactions. */
-export function expectStart(library: string, name: string): (() => void) | undefined {
+/** Whether the caller runs in a global transaction, or in a barrier, whose work may not have begun yet. */
+export function countsWrites(): boolean {
   const context = currentContext()
-  if (context.xid === undefined) return undefined
-  return trackFailure(
-    `${name} was built with ${library}, but never started; await it, or do not build it`,
-    context,
+  return context.xid !== undefined || scopeOf(context) !== undefined
+}
+
+/** Returns the function to call when the write starts; undefined unless {@link countsWrites}. */
+export function expectStart(library: string, name: string): (() => void) | undefined {
+  if (!countsWrites()) return undefined
+  const context = currentContext()
+  const message = `${name} was built with ${library}, but never started; await it, or do not build it`
+  if (context.xid !== undefined) return trackFailure(message, context)
+  return scopeOf(context)!.preventCommit(() =>
+    branchError('SETTEE_TX_NOT_AWAITED', `the work of a barrier was rolled back: ${message}`),
   )
 }
 

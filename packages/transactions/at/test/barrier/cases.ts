@@ -43,7 +43,43 @@ export function counting({ query }: Pick<TestSetup<unknown>, 'query'>) {
 export function testBarrier<Connection>(tx: Tx, setup: TestSetup<Connection>): void {
   testKeys(setup)
   testStatements(setup)
+  testEscapes(setup)
   testBranches(tx, setup)
+}
+
+function testEscapes<Connection>(setup: TestSetup<Connection>): void {
+  const { once, run } = setup
+  const counts = counting(setup)
+  const add = async (db: Connection) => run(db, addOne)
+
+  counts('what failed work has left running cannot write', 1, async () => {
+    const failed = Promise.withResolvers<void>()
+    let late: Promise<unknown> | undefined
+    const failing = once('k', (db) => {
+      late = failed.promise.then(() => add(db))
+      throw new Error('wanted')
+    })
+    await assert.rejects(failing, /wanted/)
+    failed.resolve()
+    await assert.rejects(late!)
+    await once('k', add)
+  })
+
+  counts('work cannot end its transaction, even if it catches the refusal', 1, async () => {
+    for (const sql of ['BEGIN', 'COMMIT', 'ROLLBACK']) {
+      const ending = once('k', async (db) => {
+        await add(db)
+        await assert.rejects(async () => run(db, sql))
+      })
+      await assert.rejects(ending, { code: 'SETTEE_TX_UNSUPPORTED_SQL' })
+    }
+    await once('k', add)
+  })
+
+  counts('a nested call is refused instead of waiting for the outer one', 0, async () => {
+    const nesting = once('k', (db) => add(db).then(() => once('k', 'fee', add)))
+    await assert.rejects(nesting, { code: 'SETTEE_TX_BAD_OPTION' })
+  })
 }
 
 function testStatements<Connection>(setup: TestSetup<Connection>): void {
@@ -96,9 +132,10 @@ function testKeys<Connection>(setup: TestSetup<Connection>): void {
   })
 
   counts('a caller that waits for a failing attempt does the work', 1, async () => {
-    let second: Promise<boolean> | undefined
+    const claimed = Promise.withResolvers<void>()
+    const second = claimed.promise.then(() => once('k', add))
     const first = once('k', async (db) => {
-      second = once('k', add)
+      claimed.resolve()
       await add(db)
       throw new Error('wanted')
     })

@@ -84,9 +84,9 @@ for (const [name, once] of [
         ])
           await assert.rejects(
             once('k', (db) => db.query(sql)),
-            /has ended its transaction/,
+            /begins or ends a transaction/,
           )
-        await once('k', never)
+        await once('k', (db) => db.query(addOne))
       },
     )
 
@@ -160,7 +160,7 @@ suite('one statement on pg', () => {
   })
 
   counts('a statement that ends the transaction is refused', 0, () =>
-    assert.rejects(barrier(plain)('k', { sql: 'ROLLBACK' }), /has ended its transaction/),
+    assert.rejects(barrier(plain)('k', { sql: 'ROLLBACK' }), /begins or ends a transaction/),
   )
 
   counts('it respects global locks if its pool does, and still runs once', 1, async () => {

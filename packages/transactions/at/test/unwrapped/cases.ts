@@ -85,6 +85,24 @@ export function testBarrierScope({ once, pool, others, query }: BarrierSetup): v
     }),
   )
 
+  counts('work that outlives a failed barrier cannot write through any handle', 0, async () => {
+    const failed = Promise.withResolvers<void>()
+    let later: Promise<unknown> | undefined
+    async function writeLate(): Promise<void> {
+      for (const send of [(sql: string) => pool.query(sql), ...others]) {
+        await assert.rejects(send(addOne), /the barrier whose function began it has failed/)
+        await send(read)
+      }
+    }
+    const failing = once('k', () => {
+      later = failed.promise.then(writeLate)
+      throw new Error('wanted')
+    })
+    await assert.rejects(failing, /wanted/)
+    failed.resolve()
+    await later
+  })
+
   counts('work that outlives the barrier uses the pool again', 1, async () => {
     const ended = Promise.withResolvers<void>()
     let later: Promise<unknown> | undefined

@@ -128,6 +128,13 @@ for (const [name, open] of Object.entries(pools)) {
       (sql: string) => onConnection(pool, (one) => one.query(sql)),
     ]
     testBarrierScope({ once: barrier(pool), pool, others, query })
+
+    counts("the driver's methods cannot end the barrier's transaction", 0, async () => {
+      for (const method of ['beginTransaction', 'commit', 'rollback'] as const) {
+        const ending = barrier(pool)('k', (db) => db.query(addOne).then(() => db[method]()))
+        await assert.rejects(ending, { code: 'SETTEE_TX_UNSUPPORTED_SQL' }, method)
+      }
+    })
   })
 }
 

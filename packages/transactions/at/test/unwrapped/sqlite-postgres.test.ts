@@ -102,6 +102,15 @@ suite('postgres', () => {
     await run(() => void sql`SELECT 1`)
   })
 
+  counts('a write that is built and never started rolls a barrier back', 0, async () => {
+    const sql = openSql()
+    const forgetful = barrier(openPool())('k', async (db) => {
+      await db.query(addOne)
+      void sql`UPDATE counter SET n = n + 1 WHERE id = 2`
+    })
+    await assert.rejects(forgetful, { code: 'SETTEE_TX_NOT_AWAITED', message: /never started/ })
+  })
+
   counts('a barrier refuses it below an ORM too', 0, async () => {
     const sql = openSql()
     const once = barrier<postgres.TransactionSql>({

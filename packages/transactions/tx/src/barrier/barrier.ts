@@ -71,7 +71,7 @@ export interface Barrier<
   /**
    * Runs `work` in a local transaction, unless a transaction with this key has already committed.
    * Statements on the barrier's pool use that transaction too, and writes through other connections
-   * to its database are refused. `work` must not end the transaction.
+   * to its database are refused. So are BEGIN, COMMIT and ROLLBACK, and a nested barrier on that pool.
    * It is safe to call again after any error, including a connection lost at
    * COMMIT. In a SQL database, `work` can also be one statement, `{ sql, values }`, which on `pg`
    * needs one round trip instead of three.
@@ -81,7 +81,7 @@ export interface Barrier<
    * @throws the errors of `work` and the driver; SETTEE_TX_BARRIER_MISSING, with the DDL;
    *   SETTEE_TX_BARRIER_REFUSED, see {@link BarrierKey}; SETTEE_TX_BARRIER_TORN in Redis;
    *   SETTEE_TX_BARRIER_ROLLED_BACK; SETTEE_TX_BAD_OPTION for an empty key, for a second call in one
-   *   attempt of a handler, and on `pg` if `work` ends the transaction; SETTEE_TX_PROPAGATION inside
+   *   attempt of a handler, and for a nested call; SETTEE_TX_NOT_AWAITED for a lazy write that never started; SETTEE_TX_PROPAGATION inside
    *   `tx.run`, whose rollback could undo work that a second attempt has skipped as already done.
    */
   (key: BarrierKey, work: Work): Promise<boolean>
@@ -146,7 +146,7 @@ export function barrier<Database extends Driver>(
   database: Database,
 ): Barrier<ConnectionOf<Database>>
 export function barrier(input: object): object {
-  const store: Store<never> = redisStore(input) ?? sqlStore(databaseOf(input))
+  const store: Store<never> = redisStore(input) ?? sqlStore(databaseOf(input), input)
   guardWrites()
   guardWrites(input)
 

@@ -17,7 +17,7 @@ import {
   type DriverDatabase,
 } from './drivers.ts'
 import { fenceDdl, fenceRow } from './fence.ts'
-import { transitions, type SqlStatement, type State, type Store } from './rule.ts'
+import { transitions, type BarrierCall, type SqlStatement, type State, type Store } from './rule.ts'
 import { describeDroppedTable, markOf, readMarksSql, type Mark } from './sqlite-mark.ts'
 import {
   barrierDdl,
@@ -35,47 +35,20 @@ import { BarrierScope } from '@settee/drivers/internal/guard'
 
 const ddls = { settee_barrier: barrierDdl, tcc_fence_log: fenceDdl }
 type Table = keyof typeof ddls
+type SqlWork = ((connection: unknown) => unknown) | SqlStatement
 
-export function sqlStore(
-  database: DriverDatabase<unknown>,
-): Store<((connection: unknown) => unknown) | SqlStatement> {
+export function sqlStore(database: DriverDatabase<unknown>, source: object): Store<SqlWork> {
   return {
     canFence: true,
     async pass(barrierCall, given) {
-      const { phase, fence } = barrierCall
-      const scope = new BarrierScope(rolledBack)
-      const runWork = typeof given === 'function' ? given : workOf(given)
-      const work = (connection: unknown): Promise<void> => scope.cover(() => runWork(connection))
-      // Under tx.globalLock a pool of `at` must analyse each statement separately, so the
-      // multi-statement shortcut is not used.
-      const mayUseShortcut = fence === undefined && branchXid() === undefined
-      if (mayUseShortcut && phase === 'do' && typeof given !== 'function') {
-        const claim = buildClaimValues(database.dialect, barrierCall)
-        const isDone = await scope.claim(() => database[statementShortcut]?.(claim, given))
-        if (isDone === true) return 'none'
+      const scope = new BarrierScope(source, rolledBack)
+      checkNotNested(scope)
+      try {
+        return await passInScope(database, scope, barrierCall, given)
+      } catch (error) {
+        scope.fail()
+        throw error
       }
-      const runShortcut = () =>
-        database[shortcut]?.(buildClaimSql(database.dialect, barrierCall), work)
-      if (mayUseShortcut && (await scope.claim(runShortcut)) === true)
-        return transitions[phase].from
-      const claimAndWork = async (connection: unknown): Promise<State> => {
-        const row = fence
-          ? fenceRow(createStatements(database, connection, 'tcc_fence_log'), fence, phase)
-          : barrierRow(createStatements(database, connection, 'settee_barrier'), barrierCall)
-        const previousState = await row.take()
-        if (previousState !== transitions[phase].from) return previousState
-        if (scope.connection?.driver === 'postgres') throw refusePostgresJs()
-        await work(connection)
-        // Check that the transaction is still open: if the work has caught an error, COMMIT may
-        // succeed without committing anything.
-        const isStillLocked = await row.finish().catch((error: unknown) => {
-          throw hasCode(error, inFailedTransaction) ? rolledBack(error) : error
-        })
-        if (!isStillLocked) throw rolledBack()
-        return previousState
-      }
-      // An ORM may call back in another context.
-      return scope.claim(() => transact(database, (one) => scope.claim(() => claimAndWork(one))))
     },
     results: {
       async write(connection, barrierCall, text) {
@@ -103,6 +76,56 @@ export function sqlStore(
       }
     },
   }
+}
+
+/** The inner call would use another connection, and wait for the row locks of the outer one. */
+function checkNotNested({ source, outer: innermost }: BarrierScope): void {
+  for (let outer = innermost; outer !== undefined; outer = outer.outer) {
+    if (!outer.isOpen || outer.source !== source) continue
+    const message =
+      'a barrier was called inside the function of another one on the same pool, and could wait for it ' +
+      'forever; call one after the other, or do the inner work without a barrier of its own'
+    throw outer.noteRefusal(badOption(message))
+  }
+}
+
+async function passInScope(
+  database: DriverDatabase<unknown>,
+  scope: BarrierScope,
+  barrierCall: BarrierCall,
+  given: SqlWork,
+): Promise<State> {
+  const { phase, fence } = barrierCall
+  const runWork = typeof given === 'function' ? given : workOf(given)
+  const work = (connection: unknown): Promise<void> => scope.cover(() => runWork(connection))
+  // Under tx.globalLock a pool of `at` must analyse each statement separately, so the
+  // multi-statement shortcut is not used.
+  const mayUseShortcut = fence === undefined && branchXid() === undefined
+  if (mayUseShortcut && phase === 'do' && typeof given !== 'function') {
+    const claim = buildClaimValues(database.dialect, barrierCall)
+    const isDone = await scope.claim(() => database[statementShortcut]?.(claim, given))
+    if (isDone === true) return 'none'
+  }
+  const runShortcut = () => database[shortcut]?.(buildClaimSql(database.dialect, barrierCall), work)
+  if (mayUseShortcut && (await scope.claim(runShortcut)) === true) return transitions[phase].from
+  const claimAndWork = async (connection: unknown): Promise<State> => {
+    const row = fence
+      ? fenceRow(createStatements(database, connection, 'tcc_fence_log'), fence, phase)
+      : barrierRow(createStatements(database, connection, 'settee_barrier'), barrierCall)
+    const previousState = await row.take()
+    if (previousState !== transitions[phase].from) return previousState
+    if (scope.connection?.driver === 'postgres') throw refusePostgresJs()
+    await work(connection)
+    // Check that the transaction is still open: if the work has caught an error, COMMIT may
+    // succeed without committing anything.
+    const isStillLocked = await row.finish().catch((error: unknown) => {
+      throw hasCode(error, inFailedTransaction) ? rolledBack(error) : error
+    })
+    if (!isStillLocked) throw rolledBack()
+    return previousState
+  }
+  // An ORM may call back in another context.
+  return scope.claim(() => transact(database, (one) => scope.claim(() => claimAndWork(one))))
 }
 
 async function transact<Result>(
