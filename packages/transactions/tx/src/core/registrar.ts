@@ -14,8 +14,8 @@
  */
 import { Queue, type SetteeError } from '@settee/kit/internal'
 import { mayHaveConstraintLocks, removeConstraintLocks } from '../protocol/constraint-lock.ts'
-import { anyName, type ReadRows } from '../protocol/reads.ts'
-import { isReadTable } from './changed-tables.ts'
+import type { ReadRows } from '../protocol/reads.ts'
+import { BlockedHolders } from './blocked-holders.ts'
 import type { RegisterBranchCommand } from './commands.ts'
 import { findWaitCycle, findYoungestEdge, type WaitCycle, type WaitEdge } from './deadlock.ts'
 import { readLockOptions, type LockOptions } from './application-data.ts'
@@ -86,6 +86,7 @@ export class Registrar {
   readonly #state: CoordinatorState
   readonly #ports: RegistrarPorts
   readonly #queue: LockQueue<Attempt>
+  readonly #blockedHolders: BlockedHolders<Attempt>
   readonly #wokenWaiters = new Queue<LockWaiter<Attempt>>()
   #isTryingWoken = false
   #lastProposedId = 0
@@ -94,6 +95,7 @@ export class Registrar {
     this.#state = state
     this.#ports = ports
     this.#queue = new LockQueue(state, options)
+    this.#blockedHolders = new BlockedHolders(state, this.#queue)
   }
 
   /** Requests that wait for rows. */
@@ -142,23 +144,12 @@ export class Registrar {
   }
 
   /**
-   * Refuses the waiters for the locks of `holderXid` that hold database locks on `rows`, because a
-   * statement of that holder waits for those rows. Neither the database nor the queue sees this cycle.
+   * A statement of `holderXid` waits for the database's locks on `rows`. Refuses the waiters that
+   * have those locks, and wait for that holder; see blocked-holders.ts.
    */
   giveWay(holderXid: string, resourceIds: readonly string[], rows: ReadRows): void {
-    const { locks } = this.#state
-    const isInTheWay = (waiter: LockWaiter<Attempt>): boolean =>
-      resourceIds.includes(waiter.resourceId) &&
-      locks.findBlocking(waiter, ({ xid }) => xid === holderXid) !== undefined &&
-      (rows.table === anyName ||
-        waiter.rows.some(
-          ({ table, keys }) =>
-            isReadTable(rows, table) && (rows.keys?.some((key) => keys.includes(key)) ?? true),
-        ))
-    this.#refuseRowLockers(
-      [...this.#queue].filter((one) => one.holdsRowLocks && isInTheWay(one)),
-      true,
-    )
+    const report = { resourceIds, rows, at: this.#ports.now() }
+    this.#refuseRowLockers(this.#blockedHolders.report(holderXid, report), true)
   }
 
   /** Fails all waiting requests, when the coordinator stops or its journal fails. */
