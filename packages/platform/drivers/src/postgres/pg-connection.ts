@@ -417,7 +417,7 @@ export class PgConnection implements InternalQueryHost {
       return mode.isOpen ? mode.handle({ text: 'ROLLBACK' }, undefined) : emptyRollbackResult
     }
     if (query.refusalToIntercept !== undefined) {
-      if (await mode.ignores?.(query.text!, xid)) return undefined
+      if (await mode.ignores?.(query.text as string, xid)) return undefined
       throw query.refusalToIntercept
     }
     if (!(query instanceof this.#Query)) return this.#handleStream(mode, query, xid)
