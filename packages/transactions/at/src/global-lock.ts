@@ -29,8 +29,9 @@ import {
 } from '@settee/tx/internal/resource'
 import type { BranchPort, InternalResourceHost, ResourceHost } from '@settee/tx/internal/resource'
 import type { BlockedStatements } from './blocked-statements.ts'
+import { noteSuccessor, waitForHolder } from './holder-wait.ts'
 import { LocalReads } from './reads/local-reads.ts'
-import { watchLockWait, type Watched } from './watch.ts'
+import type { Watched } from './watch.ts'
 
 /** The members of a resource's environment that a wait for global locks needs. */
 export interface LockEnvironment extends Watched {
@@ -80,9 +81,10 @@ export async function retryOnConflict<Result>(
     if ('result' in outcome) return outcome.result
     const { conflict } = outcome
     prepareRepeat(conflict)
-    placeholderBranchId = await watchLockWait(environment, conflict, () =>
+    placeholderBranchId = await waitForHolder(environment, conflict, () =>
       waitForLock(environment, xid, conflict, deadlineMs),
     )
+    noteSuccessor(xid)
   }
 }
 
@@ -115,14 +117,14 @@ async function retryOutside<Result>(
     const lockWaitMs = Math.ceil(deadlineMs - clock.monotonic())
     if (lockWaitMs <= 0) throw conflict.error
     if ('isFree' in conflict) {
-      await watchLockWait(environment, conflict, () =>
+      await waitForHolder(environment, conflict, () =>
         waitForLock(environment, lockOnlyXid, conflict as PolledConflict, deadlineMs),
       )
       outcome = await attempt()
       continue
     }
     const lockKeys = removeConstraintLocks(conflict.lockKeys, 'hold')
-    const heldLocks = await watchLockWait(environment, conflict, () =>
+    const heldLocks = await waitForHolder(environment, conflict, () =>
       holdLocks!({ resourceId, lockKeys, lockWaitMs }),
     )
     const stopWatching = environment.blockedStatements?.watchKeys(heldLocks.xid, lockKeys)

@@ -6,7 +6,7 @@
  *     open ─► closing: the function has returned, and its statements end ─► returned
  *       └────────┴─► failed
  */
-import { errorsWithin, isSetteeError, messageOf, type SetteeError } from '../errors.ts'
+import { errorsWithin, messageOf, type SetteeError } from '../errors.ts'
 import { branchError } from './branch-errors.ts'
 import { currentContext, scopePart, type RequestContext } from './context.ts'
 import { tolerateRefusal } from './tolerated-refusals.ts'
@@ -52,11 +52,21 @@ export function currentPart(context: ScopedContext = currentContext()): ScopePar
   return part !== undefined && part.scope.xid === context.xid ? part : undefined
 }
 
+/** Also a database's deadlock or serialization failure: as SQLSTATE, and as Prisma's code. */
+const conflictCodes: ReadonlySet<unknown> = new Set([
+  'SETTEE_TX_LOCK_CONFLICT',
+  '40001',
+  '40P01',
+  'P2034',
+])
+
 /** Whether a lock conflict has caused `error`, however it was wrapped. */
 export function isConflict(error: unknown): boolean {
   return errorsWithin(error)
     .keys()
-    .some((one) => isSetteeError(one, 'SETTEE_TX_LOCK_CONFLICT'))
+    .some((one) =>
+      ['code', 'sqlState'].some((name) => conflictCodes.has(Reflect.get(Object(one), name))),
+    )
 }
 
 /** A call of `tx.afterCommit`. */

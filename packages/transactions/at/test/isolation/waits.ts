@@ -48,18 +48,23 @@ export function testWaits(driver, open) {
 function testFullPool(driver, open) {
   test(`${driver}: buyers that occupy the whole pool do not block the holder`, async () => {
     await using bank = await openBank(open)
-    await bank.reset()
-    const buyer = (id) =>
+    const buyer = (id, takeOne) =>
       bank.tx.run({ name: 'buy' }, async () => {
-        await bank.transaction((query) => query(take))
+        await takeOne()
         // The next buyer takes the connection that has become free.
         await sleep(10)
         assert.equal((await bank.query('SELECT id FROM entry WHERE id = $1', [1])).length, 1)
         await bank.query('INSERT INTO entry VALUES ($1, 1, 1)', [10 + id])
       })
-    await Promise.all(Array.from({ length: 20 }, (_, id) => elsewhere(() => buyer(id))))
-    assert.deepEqual(await bank.money(), [80, 100, 100])
-    assert.equal((await bank.query('SELECT id FROM entry')).length, 22)
+    for (const takeOne of [
+      () => bank.transaction((query) => query(take)),
+      () => bank.query(take),
+    ]) {
+      await bank.reset()
+      await Promise.all(Array.from({ length: 20 }, (_, id) => elsewhere(buyer, id, takeOne)))
+      assert.deepEqual(await bank.money(), [80, 100, 100])
+      assert.equal((await bank.query('SELECT id FROM entry')).length, 22)
+    }
   })
 
   test(`${driver}: a waiter names the pool if the extra connections are not enough`, async () => {
@@ -85,6 +90,22 @@ function testFullPool(driver, open) {
 }
 
 export function testRepetitions(driver, open) {
+  test(`${driver}: retryOnConflict repeats the victim of a deadlock in the database`, async () => {
+    await using bank = await openBank(open)
+    await bank.reset()
+    const locked = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const transfer = (from, to) => () =>
+      bank.transaction(async (query) => {
+        await query('UPDATE account SET money = money - $1 WHERE id = $2', [from, from])
+        locked[from - 1].resolve()
+        await locked[to - 1].promise
+        await query('UPDATE account SET money = money + $1 WHERE id = $2', [from, to])
+      })
+    const options = { name: 'transfer', retryOnConflict: true }
+    await Promise.all([bank.tx.run(options, transfer(1, 2)), bank.tx.run(options, transfer(2, 1))])
+    assert.deepEqual(await bank.money(), [101, 99, 100])
+  })
+
   test(`${driver}: a local transaction that runs again never commits the calls of both runs`, async () => {
     await using bank = await openBank(open)
     const payAndTake = () =>
