@@ -32,7 +32,7 @@ export class LocalTransaction {
   constructor(xid: string, beganMs: number) {
     this.xid = xid
     this.reads = new LocalReads(beganMs, (index) => ({
-      lockKeys: lockKeysOf(this.#statements.slice(index).map(changedRows)),
+      lockKeys: this.#lockKeysFrom(index),
       nextIndex: this.#statements.length,
     }))
   }
@@ -64,6 +64,7 @@ export class LocalTransaction {
     const { statementCount, sideEffects } = this.#savepoints[index]!
     if (this.failure !== undefined || this.#statements.length > statementCount)
       sideEffects.doom(this.failure)
+    this.reads.noteUndone(() => this.#lockKeysFrom(statementCount))
     this.#statements.length = statementCount
     this.#savepoints.length = index
     this.savepoint(name)
@@ -75,6 +76,7 @@ export class LocalTransaction {
   /** Call it when the application's transaction ends without a commit. */
   noteRolledBack(): void {
     if (this.conflict !== undefined) this.reads.noteConflict(this.conflict)
+    else this.reads.noteUndone(() => this.#lockKeysFrom(0))
     // Some ORMs end a transaction that has only read with ROLLBACK.
     if (this.failure !== undefined || this.#statements.length > 0)
       this.#sideEffects.doom(this.failure)
@@ -95,6 +97,10 @@ export class LocalTransaction {
       this.noteRolledBack()
       throw error
     }
+  }
+
+  #lockKeysFrom(index: number): string {
+    return lockKeysOf(this.#statements.slice(index).map(changedRows))
   }
 
   /** Records RELEASE: drops the latest savepoint of this name and all later savepoints. */

@@ -278,7 +278,7 @@ function createEnvironment(
     tables,
     outsideLocks: new OutsideLocks(baseEnvironment, source),
     routines,
-    reads: createReadTracker(options, baseEnvironment, createReadCatalog(tables)),
+    reads: createReadTracker(options, baseEnvironment, createReadCatalog(tables, resourceId)),
     undoTable,
     preparedStatements: preparedStatementsOf(options),
     planOf: createPlanner(atOption('maxPlans', options.maxPlans, 2000, countRange), analyzeMysql),

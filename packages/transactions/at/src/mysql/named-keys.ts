@@ -57,8 +57,14 @@ export function keyValueOf(
   return readKeyValue(column, typeof constant === 'object' ? values[constant.index] : constant)
 }
 
+const otherJdbcType = 1111
+const printedUuid = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
+
 /** Like {@link keyValueOf}, for a value that the column is compared with. */
 export function readKeyValue({ type }: Column, value: BoundValue): string | bigint | undefined {
+  // MariaDB accepts several spellings of a UUID or an IP address.
+  if (type.kind === 'text' && type.jdbcType === otherJdbcType)
+    return typeof value === 'string' && printedUuid.test(value) ? value : undefined
   // These characters are the same in every character set of a client.
   if (type.kind === 'text')
     return typeof value === 'string' && /^[\w.:@/+-]{1,255}$/.test(value) ? value : undefined

@@ -11,7 +11,11 @@ import { readKeyValue } from './named-keys.ts'
 import type { TableCache } from './table-meta.ts'
 import type { Table } from './table.ts'
 
-export function createReadCatalog(tables: TableCache): ReadCatalog<MysqlSession> {
+/** @param resourceId that of the pool. */
+export function createReadCatalog(
+  tables: TableCache,
+  resourceId: string,
+): ReadCatalog<MysqlSession> {
   // The login may be unable to describe a table that it can read. The whole table then counts.
   const load = (session: MysqlSession, { name, schema }: TableName): Promise<Table | undefined> =>
     tables.byName(session, name, schema).catch(() => undefined)
@@ -19,7 +23,7 @@ export function createReadCatalog(tables: TableCache): ReadCatalog<MysqlSession>
     scopeOf: async (session) => (await session.state()).database ?? '',
     async findTable(session, name) {
       const table = await load(session, name)
-      return table && !isView(table) ? describe(table) : undefined
+      return table && !isView(table) ? describe(table, resourceId) : undefined
     },
     async findIndirectTables(session, { sources = [], calls }) {
       for (const source of sources) {
@@ -39,7 +43,7 @@ async function callsStoredFunction(
   if (names.length === 0) return false
   const { rows } = await session.run(
     "SELECT 1 FROM information_schema.ROUTINES WHERE ROUTINE_TYPE = 'FUNCTION' AND " +
-      `ROUTINE_SCHEMA <> 'sys' AND SQL_DATA_ACCESS <> 'NO SQL' AND ROUTINE_NAME IN (${names.map(() => '?').join(', ')})`,
+      `ROUTINE_SCHEMA <> 'sys' AND ROUTINE_NAME IN (${names.map(() => '?').join(', ')})`,
     names,
   )
   return rows.length > 0
@@ -49,12 +53,21 @@ function isView({ definition }: Table): boolean {
   return definition === ''
 }
 
-function describe(table: Table): ReadTable {
-  const { name, primaryKey, columns } = table
+function describe(table: Table, resourceId: string): ReadTable {
+  const { name, schema, primaryKey, columns } = table
+  const ownName = /^`?[^.]*\.(.*)/.exec(name)?.[1]
   const derived = columns.filter((one) => one.isGenerated || one.isOnUpdate)
   return {
     name,
     key: primaryKey.map((one) => ({ name: one.name.toLowerCase(), resultName: one.name })),
+    uniqueKeys: table.uniqueKeys.map((key) =>
+      key.isPartial ? [] : key.columns.map((one) => one.name.toLowerCase()),
+    ),
+    hasLooseKeys: primaryKey.some((one) => one.hasInsensitiveCollation),
+    home:
+      ownName === undefined
+        ? undefined
+        : { resourceId: resourceId.replace(/[^/]*$/, () => schema), name: ownName },
     lockKeysOf(values) {
       const key = primaryKey.map((column, i) => readKeyValue(column, values[i] as BoundValue))
       // The server prints such a column with leading zeros.

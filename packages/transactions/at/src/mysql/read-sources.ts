@@ -46,8 +46,11 @@ export function findSources(statement: MysqlStatement): readonly Source[] {
       rowwise: isAlone ? rowwise : undefined,
     })
   } else if (statement.kind === 'insert' || statement.kind === 'replace') {
-    const table = { ...tableOf({ name: statement.table, alias: undefined }), isTarget: true }
-    blocks.push({ tables: [table], equalities: [] })
+    const { source, isIgnore, onDuplicate } = statement
+    const isOneRow = source.kind === 'set' || (source.kind === 'values' && source.rows.length === 1)
+    const table = tableOf({ name: statement.table, alias: undefined })
+    const skipsNoRow = isOneRow || !(isIgnore || onDuplicate)
+    blocks.push({ tables: [{ ...table, isTarget: true, skipsNoRow }], equalities: [] })
   }
   const outermost = statement.kind === 'select' ? statement.query : undefined
   walkMysql(statement, (node) => {

@@ -1,6 +1,7 @@
 /** Runs the statements of a global transaction, and tracks what they read and what they wait for. */
 import { errnoOf, type MysqlSession } from '@settee/drivers/internal/mysql'
 import type { LocalTransaction } from '../local-transaction.ts'
+import { foundRowsOf } from '../reads/found-rows.ts'
 import type { AtEnvironment } from './environment.ts'
 import type { prepareChange } from './prepare-change.ts'
 import type { CallContext, Step } from './steps.ts'
@@ -46,12 +47,12 @@ export function trackChange(
     })
     try {
       const done = await change().finally(stopWatching)
-      const hasFoundRows = done.undo.length > 0 || done.locked?.some(({ rows }) => rows.length > 0)
-      await reads.noteChange(session, statement, hasFoundRows === true)
+      await reads.noteChange(session, statement, foundRowsOf(done))
       return done
     } catch (error) {
       // The application may conclude from a violated constraint that a row exists.
-      if (constraintErrnos.has(errnoOf(error))) await reads.noteChange(session, statement, false)
+      if (constraintErrnos.has(errnoOf(error)))
+        await reads.noteChange(session, statement, undefined)
       throw error
     }
   }

@@ -5,7 +5,10 @@ import type {
   MysqlSource,
   StatementCall,
 } from '@settee/drivers/internal/mysql'
+import { modeOf } from '@settee/drivers/internal/mysql-statements'
 import type { Reach } from '../open-branches.ts'
+import { isRefusal } from '../outside-writes.ts'
+import type { ReadingPlan } from '../reads/read-tracker.ts'
 import { createXaGuard, type XaGuard } from '../xa-guard.ts'
 import { createAtConnection } from './at-connection.ts'
 import { openMysqlDatabase, type MysqlOptions } from './mysql-resource.ts'
@@ -26,8 +29,21 @@ export function openMysqlXaGuard(options: MysqlOptions, source: MysqlSource): My
       isRelated: (name) => all.some(({ isRelated }) => isRelated(name)),
     }
   }
+  async function plansOf(session: MysqlSession, text: string): Promise<readonly ReadingPlan[]> {
+    const mode = modeOf(await session.state())
+    try {
+      return environment.planOf(text, mode).filter((one) => 'calls' in one)
+    } catch (error) {
+      if (!isRefusal(error)) throw error
+      return []
+    }
+  }
   return {
-    ...createXaGuard(environment, resource, readReach),
+    ...createXaGuard(environment, resource, {
+      readReach,
+      plansOf,
+      hasUndoTable: (session) => environment.undoTable.exists(session),
+    }),
     openConnection(session) {
       const connection = createAtConnection(environment, session)
       return async (call) => connection.handleOutside(call, await session.state())

@@ -73,11 +73,7 @@ export function analyzeSql(analysis: Analysis, text: string): Plan {
 
 function analyzeOne(analysis: Analysis, sql: SqlText): SinglePlan {
   const statement = expectAllowed(analysis.grammar, sql.text)
-  // `COPY … FROM` writes its table as an INSERT does, and does not read it.
-  const isCopyFrom = statement.kind === 'CopyStmt' && statement.node.is_from === true
-  const sources = findSources(statement).map((one) =>
-    isCopyFrom ? { ...one, isTarget: true } : one,
-  )
+  const sources = findSources(statement)
   const reading = sources.length === 0 ? {} : { sources }
   try {
     return {

@@ -12,6 +12,7 @@ import { LocalTransaction } from '../local-transaction.ts'
 import { packUndoLog } from '../undo/compression.ts'
 import type { DeferredBeginSession } from './deferred-begin.ts'
 import { isDefiniteFailure } from './definite-failure.ts'
+import { foundRowsOf } from '../reads/found-rows.ts'
 import type { AtEnvironment } from './environment.ts'
 import { loadEngine } from './load-engine.ts'
 import type { ChangePlan, OpaquePlan } from './plan.ts'
@@ -90,15 +91,14 @@ export async function runChange(
   )
   try {
     const done = await change().finally(stopWatching)
-    const hasFoundRows = done.undo.length > 0 || done.locked.some(({ rows }) => rows.length > 0)
-    await reads.noteChange(client, statement, hasFoundRows)
+    await reads.noteChange(client, statement, foundRowsOf(done))
     return done
   } catch (error) {
     // The application may conclude from a violated constraint that a row exists.
     if (sqlState(error)?.startsWith('23'))
       await reads
-        .noteChange(busyConnection, { ...statement, readStamp: undefined }, false)
-        ?.catch(() => {})
+        .noteChange(busyConnection, { ...statement, readStamp: undefined }, undefined)
+        .catch(() => {})
     throw error
   }
 }

@@ -17,7 +17,10 @@ export function createReadCatalog(tables: TableCache): ReadCatalog<Connection> {
       const table = await tables.byName(connection, referenceOf(name))
       return table && !table.isView ? describe(table.root ?? table, name.schema) : undefined
     },
-    findIndirectTables: (connection, plan) => findIndirectTables(tables, connection, plan),
+    findIndirectTables: async (connection, plan) => [
+      ...(await findIndirectTables(tables, connection, plan)),
+      ...(await findAmbiguousTables(connection, plan)),
+    ],
   }
 }
 
@@ -25,10 +28,14 @@ export function createReadCatalog(tables: TableCache): ReadCatalog<Connection> {
 function describe(table: Table, schema: string | undefined): ReadTable {
   const key = table.columns.filter(({ isPrimaryKey }) => isPrimaryKey)
   const readers = key.map(keyReaderOf)
+  const uniqueKeys = table.valueKeys
+    .filter(({ kind, predicate }) => kind === 'unique' && predicate === undefined)
+    .map(({ columns }) => columns.map((index) => table.columns[index]!))
   const derived = table.columns.flatMap((one) => (one.isGenerated ? [one.name.toLowerCase()] : []))
   return {
     name: schema === undefined ? withoutSchema(table.name) : table.name,
     key: key.map(({ name }) => ({ name, resultName: name })),
+    uniqueKeys: [key, ...uniqueKeys].map((columns) => columns.map(({ name }) => name)),
     lockKeysOf(values) {
       const texts = readers.map((read, i) => read && readKeyPart(read, values[i]))
       return texts.includes(undefined) ? undefined : [escapeKey(texts.join('_'))]
@@ -40,6 +47,21 @@ function describe(table: Table, schema: string | undefined): ReadTable {
 
 function withoutSchema(name: string): string {
   return name.replace(/^(?:"(?:[^"]|"")*"|[^".]*)\./, '')
+}
+
+const ambiguousSql = `SELECT c.relname::pg_catalog.text FROM pg_catalog.pg_class c
+LEFT JOIN pg_catalog.pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p'
+WHERE c.relname = ANY ($1::pg_catalog.text[]::pg_catalog.name[]) AND c.relkind IN ('r', 'p')
+GROUP BY 1 HAVING pg_catalog.count(DISTINCT pg_catalog.concat(pg_catalog.pg_get_constraintdef(k.oid))) > 1`
+
+/** Returns the names that stand for tables with different keys, depending on the search_path. */
+async function findAmbiguousTables(
+  connection: Connection,
+  { sources = [] }: ReadingPlan,
+): Promise<readonly string[]> {
+  const names = sources.flatMap(({ schema, name }) => (schema === undefined ? [name] : []))
+  if (names.length === 0) return []
+  return (await queryRows(connection, ambiguousSql, [names])).map(([name]) => name!)
 }
 
 const tablesSql = `SELECT oid FROM pg_catalog.pg_class

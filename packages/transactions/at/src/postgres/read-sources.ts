@@ -1,5 +1,11 @@
 /** Finds the tables that a PostgreSQL statement reads; see ../reads/statement-reads.ts. */
-import type { Node, RangeVar, SelectStmt, StatementNode } from '@settee/sql/internal/postgres'
+import type {
+  InsertStmt,
+  Node,
+  RangeVar,
+  SelectStmt,
+  StatementNode,
+} from '@settee/sql/internal/postgres'
 import { anyName } from '@settee/tx/internal/resource'
 import {
   sourcesOf,
@@ -31,10 +37,9 @@ export function findSources({ kind, node }: StatementNode): readonly Source[] {
       rowwise: from.length > 0 ? undefined : rowwise,
     })
   } else if ('relation' in node && node.relation !== undefined && 'relname' in node.relation) {
-    blocks.push({
-      tables: [{ ...tableOf(node.relation), isTarget: kind !== 'CopyStmt' }],
-      equalities: [],
-    })
+    const isTarget = kind !== 'CopyStmt' || node.is_from === true
+    const skipsNoRow = kind === 'CopyStmt' || (kind === 'InsertStmt' && !maySkipSome(node))
+    blocks.push({ tables: [{ ...tableOf(node.relation), isTarget, skipsNoRow }], equalities: [] })
   }
   walk(node, (key, value) => {
     const isSetOperand = (key === 'larg' || key === 'rarg') && 'op' in value
@@ -42,11 +47,18 @@ export function findSources({ kind, node }: StatementNode): readonly Source[] {
     else if (key === 'RangeVar' && !seen.has(value))
       blocks.push({ tables: [tableOf(value)], equalities: [] })
   })
-  return blocks.flatMap(sourcesOf).filter(({ schema, name }) => !isCatalog(schema ?? name))
+  return blocks.flatMap(sourcesOf).filter(({ schema = '' }) => !catalogSchema.test(schema))
 }
 
-function isCatalog(name: string): boolean {
-  return name.startsWith('pg_') || name === 'information_schema'
+const catalogSchema = /^pg_|^information_schema$/
+
+function maySkipSome({ onConflictClause: clause, selectStmt }: InsertStmt): boolean {
+  if (!clause || (clause.action === 'ONCONFLICT_UPDATE' && !clause.whereClause)) return false
+  return !(
+    selectStmt &&
+    'SelectStmt' in selectStmt &&
+    selectStmt.SelectStmt.valuesLists?.length === 1
+  )
 }
 
 /** Visits parents first. The names in a locking clause are aliases, and are skipped. */

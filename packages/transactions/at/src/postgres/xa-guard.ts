@@ -11,8 +11,9 @@ import {
 import { createXaGuard, type XaGuard } from '../xa-guard.ts'
 import { AtClient } from './at-client.ts'
 import { refuseEscape } from './catalog/routines.ts'
+import { plansOf } from './plan.ts'
 import { openPostgresDatabase, type PostgresOptions } from './postgres-resource.ts'
-import { readReach } from './unknown-rows.ts'
+import { planOutside, readReach } from './unknown-rows.ts'
 
 export interface PostgresXaGuard extends XaGuard<Connection>, Pick<PgMode, 'retryOnConflict'> {
   /** Its statements must have the xid {@link outsideXid}. */
@@ -25,7 +26,14 @@ export function openPostgresXaGuard(options: PostgresOptions, pool: PgPool): Pos
   const { environment, resource } = openPostgresDatabase(options, pool)
   // XA mode traces the statements itself.
   const unwatched = { ...environment, watch: undefined }
-  const guard = createXaGuard(environment, resource, readReach)
+  const guard = createXaGuard<Connection>(environment, resource, {
+    readReach,
+    hasUndoTable: async (session) => (await environment.undoTable.find(session)) !== undefined,
+    async plansOf(session, text) {
+      const plan = await planOutside(environment, session as PgClient, text)
+      return plansOf(plan).filter((one) => 'calls' in one)
+    },
+  })
   return {
     ...guard,
     // A login that may not read the undo table asks the coordinator for each statement.

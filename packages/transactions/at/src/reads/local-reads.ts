@@ -1,10 +1,14 @@
 /** The plain reads of one local transaction. */
 import type { Conflict } from '@settee/drivers/internal'
-import { parseLockKeys, type TrackedRead } from '@settee/tx/internal/resource'
+import { anyName, parseLockKeys, type TrackedRead } from '@settee/tx/internal/resource'
 
 const readsByConflict = new WeakMap<Conflict, LocalReads>()
 
+export type TableRows = Pick<TrackedRead, 'table' | 'keys'>
+
 export class LocalReads {
+  /** Adds a read to the global transaction. The tracker sets it at the first change. */
+  addRows: ((rows: TableRows) => void) | undefined
   /** When the local transaction began, on the monotonic clock. */
   readonly beganMs: number
   readonly #lockKeysFrom: (index: number) => { lockKeys: string; nextIndex: number }
@@ -34,6 +38,19 @@ export class LocalReads {
     for (const read of only === undefined ? (this.#reads ?? []) : [only]) {
       const changed = read.keys?.length ? this.#findChangedRows(read.table) : undefined
       if (changed !== undefined) read.keys = read.keys!.filter((key) => !changed.has(key))
+    }
+  }
+
+  /**
+   * Call it when the application rolls changes back. It may have learnt the values of their rows, and
+   * those get no global locks.
+   */
+  noteUndone(findLockKeys: () => string): void {
+    if (this.addRows === undefined) return
+    try {
+      for (const rows of parseLockKeys(findLockKeys(), 2 ** 30)) this.addRows(rows)
+    } catch {
+      this.addRows({ table: anyName, keys: undefined })
     }
   }
 

@@ -1,6 +1,6 @@
 /** Turns the sources of a statement into lock keys, with its parameters and its result. */
 import { maxReadRows, type ReadResult } from '@settee/drivers/internal'
-import { anyName } from '@settee/tx/internal/resource'
+import { anyName, anyNonAsciiKey } from '@settee/tx/internal/resource'
 import type { Operand, Source } from './statement-reads.ts'
 
 /** What a dialect knows about a table that is read. */
@@ -9,6 +9,12 @@ export interface ReadTable {
   readonly name: string
   /** Its columns, named as in a {@link Source} and as in the result of `*`. Empty if it has none. */
   readonly key: readonly { readonly name: string; readonly resultName: string }[]
+  /** The columns of each unique key, named as in a {@link Source}. */
+  readonly uniqueKeys: readonly (readonly string[])[]
+  /** Whether a stored key can equal a named one although it has other characters. */
+  readonly hasLooseKeys?: boolean
+  /** Its name under the resource id of its own database, if that is another than the pool's. */
+  readonly home?: { readonly resourceId: string; readonly name: string } | undefined
   /** Returns the lock keys of the row with this key; undefined unless it is exactly one row. */
   lockKeysOf(key: readonly unknown[]): readonly string[] | undefined
   /** Whether a column, in lower case, can change without being part of an undo record. */
@@ -37,16 +43,34 @@ export function findNamedRows(
     keys = keys.flatMap((start) => values.map((value) => [...start, value]))
   }
   const lockKeys = table.key.length === 0 ? undefined : lockKeysOfAll(table, keys)
+  if (table.hasLooseKeys) lockKeys?.push(anyNonAsciiKey)
   return lockKeys && { keys: lockKeys, conditionColumns: undefined }
+}
+
+/** Whether the condition names one value of a unique key. If a row has matched, no other can. */
+export function namesOneRow(
+  { equalities }: Source,
+  { uniqueKeys }: ReadTable,
+  parameters: readonly unknown[],
+): boolean {
+  const hasOneValue = (column: string): boolean => {
+    const [operand, other] = equalities.get(column) ?? []
+    if (operand === undefined || other !== undefined) return false
+    const [value, ...others] = valuesOf(operand, parameters)
+    // A driver of MySQL expands an array into a list.
+    return others.length === 0 && value !== undefined && !Array.isArray(value)
+  }
+  return uniqueKeys.some((columns) => columns.length > 0 && columns.every(hasOneValue))
 }
 
 /** Returns the rows that the result shows; undefined if it does not show them all. */
 export function findReturnedRows(
-  { result: parts }: Source,
+  source: Source,
   table: ReadTable,
   parameters: readonly unknown[],
   { names, rows }: ReadResult,
 ): Rows | undefined {
+  const parts = source.result
   if (parts === undefined || rows.length > maxReadRows) return undefined
   if (parts.offset && String(valuesOf(parts.offset, parameters)[0]) !== '0') return undefined
   const hasUnknown = table.hasHiddenCondition || parts.conditionColumns.some(table.isDerived)
@@ -67,7 +91,8 @@ export function findReturnedRows(
     // A LEFT JOIN has found no row.
     .filter((key) => !key.every((value) => value === null))
   const lockKeys = lockKeysOfAll(table, keys)
-  return lockKeys && { keys: lockKeys, conditionColumns }
+  const isComplete = keys.length > 0 && namesOneRow(source, table, parameters)
+  return lockKeys && { keys: lockKeys, conditionColumns: isComplete ? undefined : conditionColumns }
 }
 
 function lockKeysOfAll(

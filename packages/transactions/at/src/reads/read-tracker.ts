@@ -6,13 +6,20 @@ import type { EndRead, ReadResult } from '@settee/drivers/internal'
 import { remember, type Clock } from '@settee/kit/internal'
 import {
   databaseOf,
+  parseLockKeys,
   type InternalResourceHost,
   type ReadRows,
   type TrackedRead,
 } from '@settee/tx/internal/resource'
 import { escapeTable } from '../lock-keys.ts'
-import type { LocalReads } from './local-reads.ts'
-import { findNamedRows, findReturnedRows, wholeTable, type ReadTable } from './read-rows.ts'
+import type { LocalReads, TableRows } from './local-reads.ts'
+import {
+  findNamedRows,
+  findReturnedRows,
+  namesOneRow,
+  wholeTable,
+  type ReadTable,
+} from './read-rows.ts'
 import type { Source, TableName } from './statement-reads.ts'
 
 /** A function or view that a statement names. */
@@ -66,6 +73,8 @@ export class ReadTracker<Session> {
   readonly #options: ReadTrackerOptions
   readonly #catalog: ReadCatalog<Session>
   readonly #answers = new Map<string, { readonly value: unknown; readonly expiresMs: number }>()
+  /** See `ReadRows`. */
+  #database = ''
 
   constructor(options: ReadTrackerOptions, catalog: ReadCatalog<Session>) {
     this.#options = options
@@ -102,25 +111,45 @@ export class ReadTracker<Session> {
   }
 
   /**
-   * Call it after a statement that changes or locks rows. Those rows get global locks, so its target
-   * counts as read only if it has found no row there, or has failed because of one.
+   * Call it after a statement that changes or locks rows. The rows that it has found get global locks,
+   * so its target counts as read only for the rows that it may have missed.
+   *
+   * @param findLockKeys returns those of the found rows; undefined if there are none, or it has failed.
    */
-  noteChange(
+  async noteChange(
     session: Session,
     statement: ReadingStatement & { readonly local: LocalReads },
-    hasFoundRows: boolean,
-  ): Promise<void> | undefined {
-    const { plan, values = [] } = statement
-    const { sources = [], calls } = plan
-    if (hasFoundRows && calls.length === 0 && sources.every((one) => one.isTarget)) return undefined
-    const readSources = sources.filter(({ isTarget }) => !(isTarget && hasFoundRows))
-    return this.#add(session, statement, readSources).then((reads) => {
-      for (const { source, table, read } of reads) {
-        if (source?.isTarget && table && read.keys === undefined)
-          Object.assign(read, findReturnedRows(source, table, values, noRows))
-        read.endedMs = this.now()
+    findLockKeys: (() => string) | undefined,
+  ): Promise<void> {
+    const { xid, plan, values = [], local } = statement
+    local.addRows ??= (rows) => this.#addRows(xid, local, rows)
+    const sources: Source[] = []
+    for (const source of plan.sources ?? []) {
+      const hasFound = source.isTarget && findLockKeys !== undefined
+      if (hasFound && source.skipsNoRow) continue
+      const table = hasFound ? await this.#findTable(session, source) : undefined
+      if (table === undefined || !namesOneRow(source, table, values)) sources.push(source)
+    }
+    if (sources.length === 0 && plan.calls.length === 0) return
+    for (const { source, table, read } of await this.#add(session, statement, sources)) {
+      read.endedMs = this.now()
+      if (!source?.isTarget || !table) continue
+      if (read.keys === undefined) {
+        Object.assign(read, findReturnedRows(source, table, values, noRows))
+        continue
       }
-    })
+      const found = parseLockKeys(findLockKeys?.() ?? '', 2 ** 30)
+      const keys = new Set(found.flatMap((one) => (one.table === read.table ? one.keys : [])))
+      read.keys = read.keys.filter((key) => !keys.has(key))
+    }
+  }
+
+  #addRows(xid: string | undefined, local: LocalReads, rows: TableRows): void {
+    const { readSetOf, resourceId } = this.#options
+    const times = { beganMs: local.beganMs, endedMs: this.now() }
+    const read = { resourceId, database: this.#database, ...wholeTable, ...rows, ...times }
+    readSetOf?.(xid)?.add(read)
+    local.add(read)
   }
 
   /**
@@ -151,7 +180,11 @@ export class ReadTracker<Session> {
     const rows: [ReadRows, Source?, (ReadTable | undefined)?][] = []
     for (const source of sources) {
       const table = await this.#findTable(session, source)
-      rows.push([this.#describe(source, table, values), source, table])
+      const described = this.#describe(source, table, values)
+      rows.push([described, source, table])
+      if (table?.home === undefined) continue
+      const home = { resourceId: table.home.resourceId, table: escapeTable(table.home.name) }
+      rows.push([{ ...described, ...home }, source, table])
     }
     const names = [...sources, ...plan.calls].map(({ schema, name }) => `${schema}.${name}`)
     const indirectTables = await this.#cached(session, `indirect ${names.join()}`, () =>
@@ -160,12 +193,14 @@ export class ReadTracker<Session> {
     for (const table of indirectTables)
       rows.push([{ resourceId, database: '', table: escapeTable(table), ...wholeTable }])
     if (rows.length === 0) return []
-    const database = readStamp
-      ? await this.#cached(session, 'database', async () => databaseOf(await readStamp()))
-      : ''
+    if (readStamp !== undefined)
+      this.#database = await this.#cached(session, 'database', async () =>
+        databaseOf(await readStamp()),
+      )
     // A local transaction may read from the snapshot of its first statement.
     const beganMs = local?.beganMs ?? statementBeganMs ?? clock.monotonic()
     return rows.map(([some, source, table]) => {
+      const database = some.resourceId === resourceId ? this.#database : ''
       const read: TrackedRead = { ...some, database, beganMs, endedMs: undefined }
       readSet.add(read)
       local?.add(read)

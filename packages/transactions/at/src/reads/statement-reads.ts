@@ -36,6 +36,8 @@ export interface BlockTable extends TableName {
   readonly isOptional?: boolean
   /** Whether the statement changes or locks its rows. */
   readonly isTarget?: boolean
+  /** Whether it is the target of an INSERT that has stored all its rows if it has stored one. */
+  readonly skipsNoRow?: boolean
 }
 
 export interface Output {
@@ -65,6 +67,7 @@ export interface Block {
 /** One occurrence of a table in a statement. */
 export interface Source extends TableName {
   readonly isTarget: boolean
+  readonly skipsNoRow?: boolean | undefined
   readonly equalities: ReadonlyMap<string, readonly Operand[]>
   readonly result: SourceResult | undefined
 }
@@ -84,6 +87,7 @@ export function sourcesOf({ tables, equalities, rowwise }: Block): Source[] {
     schema: table.schema,
     name: table.name,
     isTarget: table.isTarget === true,
+    skipsNoRow: table.skipsNoRow,
     equalities: new Map(
       equalities.filter((one) => mayBelongTo(one, table)).map((one) => [one.column, one.operands]),
     ),

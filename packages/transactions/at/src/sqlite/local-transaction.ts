@@ -129,6 +129,8 @@ export class LocalTransaction {
     if (this.#endError !== undefined) return
     this.#endError = reason
     if (this.#hasWritten) this.#sideEffects.doom(reason)
+    if (this.#hasWritten && this.xid !== undefined && this.#conflict === undefined)
+      this.#reads.noteUndone(() => this.#takeChanges(this.xid!).lockKeys)
     this.#session?.[Symbol.dispose]()
     const { connection } = this.#ports
     connection.rollback()

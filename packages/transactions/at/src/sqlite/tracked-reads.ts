@@ -37,7 +37,7 @@ export async function runTracked(
     reads.noteChange(
       connection,
       { xid, plan: await planOf(statement), values, local: local!, readStamp },
-      hasFoundRows,
+      hasFoundRows ? () => '' : undefined,
     )
   let result: QueryResult
   try {
@@ -65,11 +65,14 @@ const planOf: (statement: CompiledStatement) => Promise<ReadingPlan> = memoize(
     const { text, effect, readTables, writtenTables, indirectTables } = statement
     const words = new Set(text.toLowerCase().split(/[^\p{L}\p{N}_$]+/u))
     const isNamed = (name: string): boolean => effect === 'read' || words.has(name.toLowerCase())
+    const skipsNoRow = !['ignore', 'nothing', 'where'].some((word) => words.has(word))
     const sources = (await parseSources(text)) ?? [
       ...[...readTables.difference(writtenTables)]
         .filter(isNamed)
         .map((name) => wholeTable(name, false)),
-      ...[...writtenTables].filter(isNamed).map((name) => wholeTable(name, true)),
+      ...[...writtenTables]
+        .filter(isNamed)
+        .map((name) => ({ ...wholeTable(name, true), skipsNoRow })),
     ]
     // The other statements read indirectly only in triggers.
     const indirect = words.has('select') ? [...indirectTables] : []
@@ -106,16 +109,27 @@ async function parseSources(text: string): Promise<readonly Source[] | undefined
 export const sqliteReadCatalog: ReadCatalog<Connection> = {
   async findTable(connection, { name }) {
     const schema = connection.tableSchema(name)
-    return schema?.kind === 'table' ? describe(schema) : undefined
+    return schema?.kind === 'table'
+      ? describe(schema, readUniqueKeys(connection, schema.name))
+      : undefined
   },
   findIndirectTables: async () => [],
 }
 
-function describe({ name, keyColumns, columns }: TableSchema): ReadTable {
+const uniqueKeysSql = `SELECT json_group_array(lower(c.name)) AS columns
+  FROM pragma_index_list(?) i, pragma_index_info(i.name) c WHERE i."unique" AND NOT i.partial GROUP BY i.name`
+
+function readUniqueKeys({ database }: Connection, table: string): string[][] {
+  const rows = database.prepare(uniqueKeysSql).all(table)
+  return rows.map((row) => JSON.parse(String(Object.values(row)[0])) as string[])
+}
+
+function describe({ name, keyColumns, columns }: TableSchema, uniqueKeys: string[][]): ReadTable {
   const stored = columns.map((column) => column.toLowerCase())
   return {
     name,
     key: keyColumns.map((column) => ({ name: column.toLowerCase(), resultName: column })),
+    uniqueKeys: [keyColumns.map((column) => column.toLowerCase()), ...uniqueKeys],
     lockKeysOf: (values) => (values.every(isExact) ? [escapeKey(values.join('_'))] : undefined),
     isDerived: (column) => !stored.includes(column),
   }

@@ -47,7 +47,7 @@ export async function openBank(open, serverOptions = {}) {
   const { query } = database
   stack.defer(() => database.close())
   stack.defer(() => Promise.all([tx.close(), caller.close()]))
-  await query('CREATE TABLE account (id INT PRIMARY KEY, owner VARCHAR(9), money INT)')
+  await query('CREATE TABLE account (id INT PRIMARY KEY, owner VARCHAR(9) UNIQUE, money INT)')
   await query('CREATE TABLE entry (id INT PRIMARY KEY, account_id INT, amount INT)')
   await query('CREATE VIEW rich AS SELECT id FROM account WHERE money > 500')
 
@@ -62,6 +62,8 @@ export async function openBank(open, serverOptions = {}) {
       }),
     )
     run.catch(ready.reject)
+    // After a failed assertion, an open transaction would keep the client from closing.
+    stack.defer(() => ending.resolve(undefined))
     const xid = await ready.promise
     return {
       xid,

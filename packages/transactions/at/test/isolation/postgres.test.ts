@@ -6,7 +6,7 @@ import pg from 'pg'
 import postgres from 'postgres'
 import { testAfterCommit } from './after-commit.ts'
 import { byHand, conflict, elsewhere, openBank } from './bank.ts'
-import { testReads } from './reads.ts'
+import { lockingCases, testDialect, testReads } from './reads.ts'
 import { testRepetitions, testWaits } from './waits.ts'
 
 let server
@@ -52,6 +52,39 @@ testReads('postgres', openPostgresJs)
 testWaits('postgres', openPostgresJs)
 testRepetitions('postgres', openPostgresJs)
 testAfterCommit('postgres', openPostgresJs)
+testDialect('pg', openPg, {
+  ...lockingCases,
+  'a batch that has skipped a row': [
+    [],
+    'INSERT INTO entry VALUES (9, 1, 1)',
+    'INSERT INTO entry VALUES (8, 1, 1), (9, 1, 1) ON CONFLICT DO NOTHING',
+  ],
+  'a read of a table whose name begins like those of the catalog': [
+    ['CREATE TABLE pg_payment AS SELECT 1 AS id', 'ALTER TABLE pg_payment ADD PRIMARY KEY (id)'],
+    'DELETE FROM pg_payment',
+    'SELECT * FROM pg_payment',
+  ],
+  'a read by a key that a cast shortens': [
+    ['CREATE TABLE code (id text PRIMARY KEY)'],
+    "INSERT INTO code VALUES ('abc')",
+    "SELECT count(*) FROM code WHERE id = 'abcd'::varchar(3)",
+  ],
+  'a read of a table that has another key in another schema': [
+    [
+      'CREATE SCHEMA tenant',
+      'CREATE TABLE tenant.card (id int, code int PRIMARY KEY)',
+      'CREATE TABLE card (id int PRIMARY KEY, code int)',
+    ],
+    'INSERT INTO tenant.card VALUES (1, 7)',
+    async (bank) => {
+      await bank.query('SELECT * FROM card WHERE id = 1')
+      await bank.transaction(async (query) => {
+        await query('SET LOCAL search_path = tenant')
+        await query('SELECT * FROM card WHERE id = 1')
+      })
+    },
+  ],
+})
 
 test('two addresses of one database share their locks and their read checks', async () => {
   await using bank = await openBank(openPg)

@@ -27,6 +27,9 @@ const dependent = [
   [credit, 'SELECT money FROM account WHERE id = 2 UNION SELECT money FROM account WHERE id = 1'],
   [credit, 'INSERT INTO entry SELECT 7, id, money FROM account WHERE id = 1'],
   [credit, 'UPDATE account SET money = 0 WHERE id = 1 AND money < 500'],
+  [credit, 'UPDATE account SET money = 0 WHERE id IN (1, 3) AND money < 500'],
+  [credit, 'UPDATE account SET money = 1 WHERE money < 500'],
+  ['DELETE FROM entry WHERE id = 1', 'DELETE FROM entry WHERE amount = 5'],
   ['DELETE FROM entry WHERE id = 1', 'SELECT * FROM entry WHERE id = 1'],
   ['DELETE FROM entry WHERE id = 1', 'SELECT * FROM entry WHERE account_id = 1'],
   ['DELETE FROM entry WHERE id = 1', withEntries, [1]],
@@ -48,6 +51,8 @@ const independent = [
   [creditOther, "SELECT a.id AS a_id FROM account a WHERE a.owner = 'bob' LIMIT 5 OFFSET 0"],
   [creditOther, 'SELECT count(*) FROM entry'],
   [creditOther, 'UPDATE account SET money = 0 WHERE id = 1 AND money > 500'],
+  [creditOther, "UPDATE account SET money = money + 1 WHERE owner = 'ada' AND money > 50"],
+  [creditOther, "SELECT * FROM account WHERE owner = 'ada' AND money > 50"],
   [insertEntry, 'SELECT * FROM entry WHERE account_id = 1'],
   [insertEntry, withEntries, [1]],
 ]
@@ -176,6 +181,19 @@ function testBusyTables(driver, open) {
     await assert.rejects(payout, conflict)
   })
 
+  test(`${driver}: a change that the application rolls back counts as a read of its rows`, async () => {
+    await using bank = await openBank(open)
+    const debit = 'UPDATE account SET money = money - 800 WHERE id = 1 AND money >= 800'
+    await bank.reset()
+    const holder = await bank.hold(credit)
+    const trial = bank.tx.run({ name: 'trial' }, async () => {
+      const attempt = bank.transaction((query) => query(debit).then(() => assert.fail('a trial')))
+      await assert.rejects(attempt, /a trial/)
+      await holder.rollBack()
+    })
+    await assert.rejects(trial, conflict)
+  })
+
   test(`${driver}: READ_UNCOMMITTED reads without the check`, async () => {
     await using bank = await openBank(open)
     await bank.reset()
@@ -204,4 +222,45 @@ function testBusyTables(driver, open) {
     )
     assert.equal((await bank.query('SELECT id FROM entry WHERE id >= 10')).length, 16)
   })
+}
+
+/**
+ * Tests statements of one dialect.
+ * @param cases each has the statements that prepare it, a change that is rolled back, and a statement
+ *   or function whose result that change has influenced.
+ */
+export function testDialect(driver, open, cases) {
+  for (const [name, [setUp, change, read]] of Object.entries<any>(cases)) {
+    test(`${driver}: a transaction does not commit on ${name}`, async () => {
+      await using bank = await openBank(open)
+      await bank.reset()
+      for (const sql of setUp) await bank.query(sql)
+      const holder = await bank.hold(change)
+      const reader = bank.tx.run({ name: 'payout' }, async () => {
+        await (typeof read === 'string' ? bank.query(read) : read(bank))
+        await holder.rollBack()
+      })
+      await assert.rejects(reader, conflict)
+    })
+  }
+}
+
+/** For the dialects with row locks. */
+export const lockingCases = {
+  'a locking read that has missed a row': [
+    [],
+    'DELETE FROM entry WHERE id = 1',
+    'SELECT amount FROM entry WHERE amount = 5 FOR UPDATE',
+  ],
+  'a read of its own change in a savepoint that it has rolled back': [
+    [],
+    credit,
+    (bank) =>
+      bank.transaction(async (query) => {
+        await query('SAVEPOINT trial')
+        await query('UPDATE account SET money = money - 1 WHERE id = 1')
+        await query('SELECT money FROM account WHERE id = 1')
+        await query('ROLLBACK TO SAVEPOINT trial')
+      }),
+  ],
 }

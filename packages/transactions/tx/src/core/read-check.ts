@@ -7,7 +7,13 @@
  *                   ├─ read ─┤                         rolled back: the reader must not commit
  */
 import { parseConstraintTable } from '../protocol/constraint-lock.ts'
-import type { SentRead, SentReads, Suspect } from '../protocol/reads.ts'
+import {
+  anyNonAsciiKey,
+  isNonAscii,
+  type SentRead,
+  type SentReads,
+  type Suspect,
+} from '../protocol/reads.ts'
 import { GlobalStatus } from '../protocol/status.ts'
 import { changedColumnsOf, isReadTable, mayHideRows } from './changed-tables.ts'
 import { idOf } from './reservations.ts'
@@ -70,6 +76,8 @@ function findHolders(
       const lock = rows.get(key)
       if (isEarlier(lock)) holders.add(lock.xid)
     }
+    for (const lock of read.keys?.includes(anyNonAsciiKey) ? rows.values() : [])
+      if (isEarlier(lock) && isNonAscii(lock.key)) holders.add(lock.xid)
     if (read.keys !== undefined && read.conditionColumns === undefined) continue
     const others = new Set<string>()
     for (const lock of rows.values()) if (isEarlier(lock)) others.add(lock.xid)

@@ -4,7 +4,7 @@
  */
 import { Queue } from '@settee/kit/internal'
 import { parseConstraintTable } from '../protocol/constraint-lock.ts'
-import type { ReadRows } from '../protocol/reads.ts'
+import { anyNonAsciiKey, isNonAscii, type ReadRows } from '../protocol/reads.ts'
 import { changedColumnsOf, isReadTable, mayHideRows, type ColumnSet } from './changed-tables.ts'
 import type { RowLock, Transaction } from './transaction.ts'
 
@@ -52,6 +52,7 @@ export class UndoneChanges {
       if (parseConstraintTable(table) !== undefined) continue
       const { xid, branchId, resourceId } = rows[0]!
       const keys = rows.length > maxKeysPerChange ? undefined : new Set(rows.map(({ key }) => key))
+      if (keys?.values().some(isNonAscii)) keys.add(anyNonAsciiKey)
       const since = rows.reduce((earliest, row) => Math.min(earliest, row.since), Infinity)
       const columns = changedColumnsOf(transaction, table)
       const change = { xid, branchId, resourceId, table, keys, columns, since, ...end }

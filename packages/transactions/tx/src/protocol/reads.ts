@@ -17,6 +17,13 @@ import { parseFields } from './json-fields.ts'
 /** Stands for every table of a resource, or for every column of a table. */
 export const anyName = '*'
 
+/** Stands for every key with a character beyond ASCII, which a collation may take for another. */
+export const anyNonAsciiKey = '\u0000'
+
+export function isNonAscii(key: string): boolean {
+  return /[^ -~]/.test(key)
+}
+
 /** The rows of one table on which the result of a statement depends. */
 export interface ReadRows {
   readonly resourceId: string

@@ -19,6 +19,7 @@ import {
   rollbackSql,
   type ApplicationSession,
   type AtConnection,
+  type SessionState,
   type StatementCall,
 } from '@settee/drivers/internal/mysql'
 import { modeOf } from '@settee/drivers/internal/mysql-statements'
@@ -50,6 +51,8 @@ interface LocalTransaction {
   /** An error after which it is unknown what the transaction contains. */
   failure?: Error
   hasRun?: boolean
+  /** When its first statement began, on the monotonic clock. */
+  beganMs?: number
   lockCheck?: LockCheck | undefined
 }
 
@@ -121,6 +124,22 @@ export class XaConnection implements AtConnection {
       )
     }
     await this.#environment.checkEngines(this.#session, plan)
+    const run = (): Promise<unknown> => this.#dispatch(call, kind, state)
+    // A query of the catalog would change the answer to a question.
+    if (xid === undefined || question !== undefined || (kind !== 'read' && kind !== 'write'))
+      return run()
+    const { guard, clock } = this.#environment
+    const beganMs = localTransaction?.beganMs ?? clock.monotonic()
+    if (localTransaction !== undefined) localTransaction.beganMs = beganMs
+    return guard.trackReads(
+      this.#session,
+      { xid, text: call.sql, values: call.values, beganMs },
+      run,
+    )
+  }
+
+  async #dispatch(call: StatementCall, kind: Plan['kind'], state: SessionState): Promise<unknown> {
+    const [xid, localTransaction] = [globalXid(call.xid), this.#localTransaction]
     if (localTransaction !== undefined) return this.#runInTransaction(localTransaction, call, kind)
     if (kind === 'pass' || kind === 'commit' || kind === 'rollback') return call.run()
     if (state.isInTransaction) throw otherTransaction(undefined, xid)

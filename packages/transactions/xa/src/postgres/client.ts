@@ -40,6 +40,8 @@ interface LocalTransaction {
   readonly xid: string
   /** If false, COMMIT first asks the server whether the transaction has written anything. */
   hasWritten: boolean
+  /** On the monotonic clock. */
+  readonly beganMs: number
   lockCheck?: LockCheck | undefined
   /**
    * Until this is called, the global transaction cannot commit, although the coordinator has no
@@ -99,12 +101,13 @@ export class XaClient implements ClientMode {
       return { result: await this.#runStandalone(query, plan, xid) }
     if (options.isPooled === true) throw refuseOnPool(kind)
     if (kind !== 'BEGIN') return undefined
+    const beganMs = this.#environment.clock.monotonic()
     const result = await this.#begin(query.text, xid)
     const { holdCommit, resourceId } = this.#environment
     const work = `a local transaction of "${resourceId}"`
     const release = holdCommit?.(xid, work)
     const onEnd = release === undefined ? holdResponse(xid, work) : undefined
-    this.#localTransaction = { xid, hasWritten: false, release, onEnd }
+    this.#localTransaction = { xid, hasWritten: false, beganMs, release, onEnd }
     return { result }
   }
 
@@ -148,8 +151,9 @@ export class XaClient implements ClientMode {
     xid: string,
     lockCheck?: LockCheck,
   ): Promise<PgResult> {
+    const beganMs = this.#environment.clock.monotonic()
     await this.#begin('BEGIN', xid)
-    const localTransaction = { xid, hasWritten: false, lockCheck }
+    const localTransaction = { xid, hasWritten: false, beganMs, lockCheck }
     const result = await this.#runInTransaction(localTransaction, query, plan, xid).catch(
       this.#discardAndRethrow,
     )
@@ -178,8 +182,8 @@ export class XaClient implements ClientMode {
       return { command: 'COMMIT', rowCount: null, rows: [], fields: [] }
     }
     localTransaction.hasWritten ||= kind === 'WRITE'
-    return translateLockTimeout(this.#environment, isLocked, async () => {
-      const mayWrite = kind === 'READ' || kind === 'WRITE' || kind === 'MANY'
+    const mayWrite = kind === 'READ' || kind === 'WRITE' || kind === 'MANY'
+    const run = async (): Promise<PgResult> => {
       const guarded = mayWrite ? await this.#runGuarded(localTransaction, query) : undefined
       if (guarded !== undefined) return guarded
       if (plan.kind !== 'MANY') return this.#session.query(query)
@@ -187,7 +191,11 @@ export class XaClient implements ClientMode {
       for (const text of plan.texts) results.push(await this.#session.query({ ...query, text }))
       // The driver returns an array for several statements, although its type does not say so.
       return results as unknown as PgResult
-    })
+    }
+    const statement = { ...localTransaction, text: query.text, values: query.values }
+    return translateLockTimeout(this.#environment, isLocked, () =>
+      mayWrite ? this.#environment.guard.trackReads(this.#session, statement, run) : run(),
+    )
   }
 
   /** Returns undefined if the statement can run unchanged. */

@@ -37,6 +37,24 @@ export function testSafeDefaults(test: FixtureTest): void {
     await fixture.bank.query('DROP TABLE undo_log')
   })
 
+  test('no transaction commits on a change of AT mode that is rolled back', async (fixture) => {
+    const { tx, pool } = fixture
+    const other = await fixture.bank.openAt(tx)
+    const xid = await tx.begin({ name: 'holder' })
+    await runWithXid(xid, () => other.query(debit))
+    await assert.rejects(
+      fixture.run(async () => {
+        await pool.query('SELECT sum(money) FROM account')
+        await tx.rollback(xid)
+        await pool.query(credit)
+      }),
+      conflict,
+    )
+    await fixture.expect(100, 100)
+    await other.end()
+    await fixture.bank.query('DROP TABLE undo_log')
+  })
+
   test('a statement that is repeated after a timeout of the driver never applies twice', async (fixture) => {
     const run = fixture.run(async () => {
       const client = await fixture.pool.connect()

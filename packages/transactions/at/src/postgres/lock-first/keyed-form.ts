@@ -117,7 +117,9 @@ export function constantOf(node: Node | undefined): Constant | undefined {
   if ('ParamRef' in node) return { parameter: node.ParamRef.number! }
   if ('TypeCast' in node) {
     const { arg, typeName } = node.TypeCast
-    return exactCasts.test(lastNameOf(typeName?.names) ?? '') ? constantOf(arg) : undefined
+    // A cast with a length cuts the text.
+    const isExact = exactCasts.test(lastNameOf(typeName?.names) ?? '') && !typeName?.typmods
+    return isExact ? constantOf(arg) : undefined
   }
   if (!('A_Const' in node)) return undefined
   const { ival, fval, sval } = node.A_Const
