@@ -128,7 +128,8 @@ export class ReadTracker<Session> {
       const hasFound = source.isTarget && findLockKeys !== undefined
       if (hasFound && source.skipsNoRow) continue
       const table = hasFound ? await this.#findTable(session, source) : undefined
-      if (table === undefined || !namesOneRow(source, table, values)) sources.push(source)
+      // The locks of a table in another database are kept under another resource id.
+      if (!table || table.home || !namesOneRow(source, table, values)) sources.push(source)
     }
     if (sources.length === 0 && plan.calls.length === 0) return
     for (const { source, table, read } of await this.#add(session, statement, sources)) {
