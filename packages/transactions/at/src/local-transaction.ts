@@ -4,6 +4,7 @@
  */
 import type { Conflict, Outcome } from '@settee/drivers/internal'
 import { changedRows } from './branch.ts'
+import { ExpectedEnd } from './expected-end.ts'
 import { lockKeysOf } from './lock-keys.ts'
 import { LocalReads } from './reads/local-reads.ts'
 import { SideEffects } from './side-effects.ts'
@@ -18,6 +19,7 @@ interface Savepoint {
 export class LocalTransaction {
   readonly xid: string
   readonly reads: LocalReads
+  readonly expectedEnd: ExpectedEnd = new ExpectedEnd()
   readonly #sideEffects = new SideEffects()
   /**
    * The error after which the transaction can only be rolled back. The server may be unaware of it.
@@ -46,6 +48,12 @@ export class LocalTransaction {
     this.#statements.push(...statements)
   }
 
+  /** Call it after a statement within the application's own BEGIN has succeeded. */
+  expectEnd(): void {
+    if (this.#statements.length > 0) this.expectedEnd.expect()
+    else this.expectedEnd.cancel()
+  }
+
   savepoint(name: string): void {
     this.#savepoints.push({
       name,
@@ -71,10 +79,12 @@ export class LocalTransaction {
     this.reads.forgetChangedRows()
     this.failure = undefined
     this.conflict = undefined
+    this.expectEnd()
   }
 
   /** Call it when the application's transaction ends without a commit. */
   noteRolledBack(): void {
+    this.expectedEnd.cancel()
     if (this.conflict !== undefined) this.reads.noteConflict(this.conflict)
     else this.reads.noteUndone(() => this.#lockKeysFrom(0))
     // Some ORMs end a transaction that has only read with ROLLBACK.
@@ -84,6 +94,7 @@ export class LocalTransaction {
 
   /** Commits with `commit`, and keeps the global transaction right if that fails. */
   async end<Result>(commit: () => Promise<Outcome<Result>>): Promise<Outcome<Result>> {
+    this.expectedEnd.cancel()
     this.#sideEffects.close()
     try {
       const outcome = await commit()

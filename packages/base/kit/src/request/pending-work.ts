@@ -11,10 +11,12 @@ import { systemClock } from '../time/clock.ts'
 import { currentContext, type RequestContext } from './context.ts'
 import { noteAwaited } from './tolerated-refusals.ts'
 import {
+  currentPart,
   isConflict,
   missingAwaitAdvice,
   scopeCoordinators,
   TransactionScope,
+  type ScopePart,
 } from './transaction-scope.ts'
 
 /**
@@ -56,7 +58,7 @@ export function noteSqlError(name: string, error: unknown): void {
 
 /**
  * Registers a failure that no exception reports. The function that runs in `context` fails with
- * `message`, unless the returned function has been called.
+ * `message`, unless the returned function has been called, or the caller's part has thrown.
  */
 export function trackFailure(message: string, context: RequestContext): () => void {
   const pending = (context as WatchedContext)[pendingWork]
@@ -111,7 +113,7 @@ export class PendingWork {
   /** How many of `#names` are statements. */
   #statementCount = 0
   #trackedCount = 0
-  #failures: Set<{ readonly message: string }> | undefined
+  #failures: Set<{ readonly message: string; readonly part: ScopePart | undefined }> | undefined
   #onSettled: (() => void) | undefined
   #failing: Promise<void> | undefined
 
@@ -131,7 +133,7 @@ export class PendingWork {
   }
 
   trackFailure(message: string): () => void {
-    const [failures, failure] = [(this.#failures ??= new Set()), { message }]
+    const [failures, failure] = [(this.#failures ??= new Set()), { message, part: currentPart() }]
     failures.add(failure)
     return () => void failures.delete(failure)
   }
@@ -180,7 +182,7 @@ export class PendingWork {
       if (this.#names.size > 0 || this.#trackedCount > trackedCount || scope.hasRefused)
         await this.#awaitStatements()
       if (this.#names.size > 0 || scope.missingAwait !== undefined) throw fail(this.#describe())
-      const failure = this.#failures?.values().next().value
+      const failure = this.#failures?.values().find(({ part }) => !part?.hasFailed)
       if (failure !== undefined) throw fail(failure.message)
       if (scope.doomedBy !== undefined) throw scope.doomedBy
       if (scope.checks !== undefined) await runChecks(scope)

@@ -184,6 +184,12 @@ export class MariadbInterception {
       await this.#rollBack()
       return this.#callBypassed(end, parameters)
     }
+    const { release } = connection as { release?: (callback: unknown) => void }
+    // The pool's own ROLLBACK would look like one of the application.
+    if (release !== undefined)
+      Object.assign(connection, {
+        release: (callback: unknown) => (this.rollBackIfOpen(), release(callback)),
+      })
     replaceMethods(connection, {
       changeUser: this.#inOrder(withStateReset(changeUser)),
       // A reset is not tracked as pending work: a pool resets released connections, and no

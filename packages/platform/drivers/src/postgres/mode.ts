@@ -43,6 +43,8 @@ export interface ClientMode extends Watched {
    */
   runCopy?(text: string, xid: string | undefined, send: () => Promise<void>): Promise<void>
   fail(error: Error): void
+  /** The application has released the connection with an open transaction. ROLLBACK follows. */
+  noteRelease?(): void
 }
 
 /** A mode on a connection of `postgres`. */

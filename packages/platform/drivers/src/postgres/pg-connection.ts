@@ -414,6 +414,7 @@ export class PgConnection implements InternalQueryHost {
   ): Promise<Handled> {
     if (query === this.#cleanupRollback) {
       this.#cleanupRollback = undefined
+      mode.noteRelease?.()
       return mode.isOpen ? mode.handle({ text: 'ROLLBACK' }, undefined) : emptyRollbackResult
     }
     if (query.refusalToIntercept !== undefined) {

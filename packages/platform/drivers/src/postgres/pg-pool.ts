@@ -180,6 +180,7 @@ function interceptRelease(pool: DriverPool): void {
   const { _release: release } = pool as unknown as Record<'_release', Method>
   override(pool, '_release', (client: object, idleListener: unknown, error: unknown) => {
     if (error === undefined || error === null || error === false) connectionOf(client)?.settle()
+    else connectionOf(client)?.at?.fail(new Error('the client was discarded', { cause: error }))
     const isExtra =
       pool._clients.length > pool.options.max && (client as DriverClient).readyForQuery
     return release.call(pool, client, idleListener, isExtra ? error || true : error)

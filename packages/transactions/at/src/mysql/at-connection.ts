@@ -84,7 +84,9 @@ class MysqlAtConnection implements AtConnection {
   }
 
   handle(call: StatementCall): Promise<void> {
-    return watchStatement(this.#environment, call.sql, () => this.#handle(call))
+    const handled = watchStatement(this.#environment, call.sql, () => this.#handle(call))
+    if (this.#local !== undefined) handled.catch(() => this.#local?.expectedEnd.cancel())
+    return handled
   }
 
   async #handle(call: StatementCall): Promise<void> {
@@ -139,6 +141,7 @@ class MysqlAtConnection implements AtConnection {
   }
 
   async release(): Promise<void> {
+    this.#local?.expectedEnd.miss()
     this.#local?.noteRolledBack()
     this.#local = undefined
     await this.#session.run(rollbackSql)
@@ -341,6 +344,7 @@ class MysqlAtConnection implements AtConnection {
         lockWaitWithRowLocksMs,
       )
       if (conflict !== undefined) this.#failWithConflict(local, conflict)
+      local.expectEnd()
     } catch (error) {
       invalidateTables(environment, error)
       // A statement that has run and cannot be undone must not be committed.

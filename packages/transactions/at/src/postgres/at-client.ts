@@ -108,6 +108,7 @@ export class AtClient {
     try {
       return await plan
     } catch (error) {
+      this.#local?.expectedEnd.cancel()
       if (isParseError(error)) await this.#session.parse(text)
       throw error
     }
@@ -206,6 +207,11 @@ export class AtClient {
    */
   fail(error: Error): void {
     if (this.#local !== undefined) this.#local.failure ??= error
+    this.#local?.expectedEnd.cancel()
+  }
+
+  noteRelease(): void {
+    this.#local?.expectedEnd.miss()
   }
 
   /** Returns another plan if the statement may write. */
@@ -381,6 +387,7 @@ export class AtClient {
     } catch (error) {
       // A refusal is thrown before anything runs, so the transaction may continue.
       if (!isSetteeError(error)) local.failure = error as Error
+      local.expectedEnd.cancel()
       throw error
     }
     return this.#failOnError(local, async () => {
@@ -392,6 +399,7 @@ export class AtClient {
       const waitMs = isNoWait(plan) ? 0 : environment.limits.lockWaitWithRowLocksMs
       local.conflict = await waitForGlobalLocks(environment, local.xid, locked, waitMs)
       if (local.conflict !== undefined) throw failByConflict(environment, local.conflict)
+      local.expectEnd()
       return result
     })
   }
@@ -420,6 +428,7 @@ export class AtClient {
     } catch (error) {
       local.failure = wasRolledBack(error) ? undefined : (local.failure ?? (error as Error))
       this.conflict = local.conflict
+      local.expectedEnd.cancel()
       invalidateTables(this.#environment, error)
       throw error
     }
@@ -428,6 +437,7 @@ export class AtClient {
   /** Rolls back the open transaction after `error`; the caller still receives `error`. */
   async rollBack(error: unknown): Promise<void> {
     if (this.#local === undefined) return
+    if (error === undefined) this.noteRelease()
     this.#local.noteRolledBack()
     this.#local = undefined
     await rollBack(this.#session, error)

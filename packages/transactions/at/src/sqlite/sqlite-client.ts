@@ -7,6 +7,7 @@
 import { trackStatement, watchStatement } from '@settee/drivers/internal'
 import { branchXid } from '@settee/tx/internal/resource'
 import { txError } from '@settee/tx/internal/resource'
+import { ExpectedEnd } from '../expected-end.ts'
 import {
   checkSameXid,
   compileFor,
@@ -42,13 +43,14 @@ type Query = (text: string, values?: readonly unknown[]) => Promise<QueryResult>
 /** @param queryPool runs a statement outside of the client's transactions. */
 export function createPoolClient(ports: PoolPorts, queryPool: Query): SqliteClient {
   let current: OpenTransaction | undefined
+  const expectedEnd = new ExpectedEnd()
   let isReleased = false
   let lastQuery: Promise<unknown> = Promise.resolve()
 
   function query(text: string, values: readonly unknown[] = []): Promise<QueryResult> {
     if (isReleased) return Promise.reject(stateError('the client was released', 'get a new one'))
     const result = lastQuery.then(() => watchStatement(ports, text, () => execute(text, values)))
-    lastQuery = result.catch(() => {})
+    lastQuery = result.catch(() => expectedEnd.cancel())
     return trackStatement(text, result)
   }
 
@@ -69,8 +71,13 @@ export function createPoolClient(ports: PoolPorts, queryPool: Query): SqliteClie
       default:
         if (current === undefined) return queryPool(text, values)
         checkSameXid(current.transaction)
+        if (xid !== undefined && [...statement.writtenTables].some(isUndone)) expectedEnd.expect()
         return current.transaction.run(statement, values)
     }
+  }
+
+  function isUndone(tableName: string): boolean {
+    return !ports.outsideTables.has(tableName, 'main')
   }
 
   async function commit(): Promise<void> {
@@ -84,6 +91,7 @@ export function createPoolClient(ports: PoolPorts, queryPool: Query): SqliteClie
   }
 
   function close(): void {
+    expectedEnd.cancel()
     current?.close()
     current = undefined
   }
@@ -92,7 +100,7 @@ export function createPoolClient(ports: PoolPorts, queryPool: Query): SqliteClie
     query: query as SqliteClient['query'],
     release() {
       isReleased = true
-      void lastQuery.then(close)
+      void lastQuery.then(() => expectedEnd.miss()).then(close)
     },
   }
 }

@@ -23,6 +23,8 @@ export interface Opened {
   readonly run: Run
   /** A local transaction by BEGIN and COMMIT, as an ORM runs it. */
   readonly transaction: (work: (run: Run) => Promise<void>) => Promise<unknown>
+  /** Borrows a connection. */
+  readonly connect: () => Promise<{ query: Run; release(): unknown }>
   readonly rowsOf: (sql: string) => Promise<readonly object[]>
   readonly close: () => Promise<unknown>
 }

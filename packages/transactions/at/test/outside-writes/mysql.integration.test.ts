@@ -31,6 +31,7 @@ const openMysql2: Open = async (tx, settings) => {
   return {
     run: (sql) => pool.execute(sql),
     transaction: async (work) => byHand(await pool.getConnection(), work),
+    connect: () => pool.getConnection(),
     rowsOf: async (sql) => (await pool.query(sql))[0] as object[],
     close: () => pool.end(),
   }
@@ -86,6 +87,7 @@ testDriver('mariadb', 'mysql', async (tx, settings) => {
   return {
     run: (sql) => pool.query(sql),
     transaction: async (work) => byHand(await pool.getConnection(), work),
+    connect: () => pool.getConnection(),
     rowsOf: (sql) => pool.query(sql),
     close: () => pool.end(),
   }

@@ -30,6 +30,7 @@ function onPool(pool: pg.Pool): Promise<Opened> {
   return emptied({
     run: (sql) => pool.query(sql),
     transaction: async (work) => byHand(await pool.connect(), work),
+    connect: () => pool.connect(),
     rowsOf: async (sql) => (await pool.query(sql)).rows as object[],
     close: () => pool.end(),
   })
@@ -46,6 +47,10 @@ testDriver('postgres', 'postgres', (tx, settings) => {
   return emptied({
     run: async (text) => sql.unsafe(text),
     transaction: (work) => sql.begin((scope) => work(async (text) => scope`${scope.unsafe(text)}`)),
+    async connect() {
+      const reserved = await sql.reserve()
+      return { query: async (text) => reserved.unsafe(text), release: () => reserved.release() }
+    },
     rowsOf: async (text) => [...(await sql.unsafe(text))],
     close: () => sql.end(),
   })

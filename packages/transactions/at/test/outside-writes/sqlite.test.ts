@@ -8,6 +8,7 @@ testDriver('node:sqlite', 'sqlite', async (tx, settings) => {
   return {
     run: (sql) => pool.query(sql),
     transaction: async (work) => byHand(await pool.connect(), work),
+    connect: () => pool.connect(),
     rowsOf: async (sql) => (await pool.query(sql)).rows,
     close: () => pool.end(),
   }
