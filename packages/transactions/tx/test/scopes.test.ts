@@ -175,6 +175,21 @@ describe('work that has only inherited the context', () => {
     }
   })
 
+  test('in a nested transaction is awaited, and causes a rollback if it writes', async (t) => {
+    const { tx, write } = open(t)
+    const forget = (work: () => unknown) =>
+      tx.run(
+        { name },
+        () => void tx.run({ name: 'credit' }, () => slowly().then(work)).catch(ignore),
+      )
+    await forget(() => trackSql('SELECT', slowly()))
+    await forget(fail)
+    await assert.rejects(
+      forget(() => write('forgotten')),
+      { code: 'SETTEE_TX_NOT_AWAITED' },
+    )
+  })
+
   test('loses the deadline after the commit, and its write is refused and logged', async (t) => {
     const { tx, write, logged } = open(t)
     const ended = Promise.withResolvers<void>()

@@ -10,7 +10,7 @@
  *     NEVER           runs without       SETTEE_TX_PROPAGATION
  *     MANDATORY       SETTEE_TX_...      joins it
  */
-import { currentPart, runWithContext, type RequestContext } from '@settee/kit/internal'
+import { currentPart, runWithContext, trackSql, type RequestContext } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
 
 /** How work relates to the surrounding global transaction. The names are those of Seata. */
@@ -71,10 +71,15 @@ export async function runJoined<Result>(
 ): Promise<Result> {
   const joined = currentPart(context)?.openPart(context)
   if (joined === undefined) return work()
+  // If nobody awaits it, the transaction waits for it as for a statement, to see whether it writes.
+  const ended = Promise.withResolvers<void>()
+  void trackSql(name, ended.promise)
   try {
     return await runWithContext(joined.context, work)
   } catch (error) {
     joined.part.fail(name, error)
     throw error
+  } finally {
+    ended.resolve()
   }
 }
