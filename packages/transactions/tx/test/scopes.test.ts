@@ -205,7 +205,8 @@ describe('work that has only inherited the context', () => {
   })
 
   test('does not end the process by a refusal, but by any other unhandled error', async (t) => {
-    const child = forkNode(t, [new URL('./late-write-process.ts', import.meta.url), address])
+    const file = `${createTemporaryFolder(t)}/late.db`
+    const child = forkNode(t, [new URL('./late-write-process.ts', import.meta.url), address, file])
     assert.equal(await child.nextMessage(), 'unrelated')
   })
 })

@@ -108,9 +108,9 @@ function unwrappedError(context: RequestContext, { driver }: Statement): Error {
       'once with outsideTransactions(pool)',
   )
   // Work that has only inherited the context, such as a library's timer, must not end the process.
-  const state = currentPart(context)?.scope.state
-  if (state !== undefined && state !== 'open') tolerateRefusal(error)
-  return error
+  return (
+    currentPart(context)?.scope.noteRefusal('a write through an unwrapped pool', error) ?? error
+  )
 }
 
 function endsBarrierError(): Error {

@@ -210,6 +210,15 @@ function testBranches<Connection>(tx: Tx, setup: TestSetup<Connection>): void {
     await assert.rejects(refused, { code: 'SETTEE_TX_PROPAGATION' })
   })
 
+  counts('work that has outlasted a global transaction runs outside it', 1, async () => {
+    const ended = Promise.withResolvers<void>()
+    const { late } = await tx.run({ name: 'checkout' }, () => ({
+      late: ended.promise.then(() => once('k', add)),
+    }))
+    ended.resolve()
+    assert.equal(await late, true)
+  })
+
   counts('it works under tx.globalLock', 1, () =>
     tx.globalLock(() => once('k', add).then(() => once('k', add))),
   )

@@ -2,7 +2,14 @@
  * The barrier gives work that is delivered at least once an exactly-once effect. rule.ts has its
  * state transitions.
  */
-import { currentContext, currentWork, type WorkAttempt, type Stored } from '@settee/kit/internal'
+import {
+  callOutsideTransaction,
+  currentContext,
+  currentPart,
+  currentWork,
+  type WorkAttempt,
+  type Stored,
+} from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
 import { databaseOf, type BarrierDatabase, type ConnectionOf, type Driver } from './drivers.ts'
 import { BarrierCallTracker, watchRecords } from './call-tracker.ts'
@@ -151,6 +158,9 @@ export function barrier(input: object): object {
   guardWrites(input)
 
   function pass(key: BarrierKey, ...rest: Arguments): Promise<boolean> {
+    // A listener or timer that was started in a global transaction has its context for good.
+    if (currentPart()?.scope.hasEnded === true)
+      return callOutsideTransaction(() => pass(key, ...rest))
     const isNamed = typeof rest[0] !== 'function' && rest[1] !== undefined
     const name = isNamed ? (rest[0] as string) : undefined
     const work = rest[isNamed ? 1 : 0] as never
@@ -190,6 +200,8 @@ export function barrier(input: object): object {
     if (!(days > 0 && days <= maxDays)) {
       throw badOption(`olderThanDays must be above 0 and at most ${maxDays}, not ${days}`)
     }
+    if (currentPart()?.scope.hasEnded === true)
+      return callOutsideTransaction(() => forget({ olderThanDays: days }))
     checkOutsideTransaction()
     let total = 0
     for await (const count of store.forget(Math.ceil(days * 86_400), forgetBatchSize))
@@ -225,7 +237,9 @@ async function passWithResult(
 function checkOutsideTransaction(): void {
   if (currentContext().xid === undefined) return
   const text = 'a barrier commits permanently, so it cannot take part in a global transaction'
-  throw txError('SETTEE_TX_PROPAGATION', `${text}; call it outside tx.run, or in tcc()`)
+  const advice = 'call it outside tx.run, in tx.afterCommit() or in tcc()'
+  const refusal = txError('SETTEE_TX_PROPAGATION', `${text}; ${advice}`)
+  throw currentPart()?.scope.noteRefusal('a barrier', refusal) ?? refusal
 }
 
 function checkStepName(name: unknown, fence: FenceKey | undefined): void {
