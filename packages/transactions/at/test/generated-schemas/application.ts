@@ -9,7 +9,7 @@ import type { Database, Pool } from './database.ts'
 import { countOrphans } from './dump.ts'
 import { trackTransactions, type OpenTransactions } from './open-transactions.ts'
 import type { Schema } from './schema.ts'
-import { createWarmUp, type WarmUp } from './warm-up.ts'
+import { createSkippingClock, createWarmUp, type WarmUp } from './warm-up.ts'
 
 export interface Application extends AsyncDisposable, Omit<OpenTransactions, 'close'> {
   readonly database: Database
@@ -39,7 +39,8 @@ export async function startApplication(database: Database, schema: Schema): Prom
     log,
   })
   await coordinator.start()
-  const tx = createTx({ applicationId: 'generated', address: coordinator.address, log })
+  const clock = createSkippingClock()
+  const tx = createTx({ applicationId: 'generated', address: coordinator.address, log, clock })
   const { state } = coordinator
   const transactions = trackTransactions(tx)
   const pools: Pool[] = []
@@ -50,7 +51,7 @@ export async function startApplication(database: Database, schema: Schema): Prom
     schema,
     tx,
     warnings,
-    warmUp: createWarmUp(tx, database.dialect),
+    warmUp: createWarmUp(tx, database.dialect, clock),
     openPool(lockWaitMs) {
       const pool = database.openPool(tx, schema, {
         lockWaitMs,
