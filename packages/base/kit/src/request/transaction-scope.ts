@@ -182,7 +182,9 @@ export class ScopePart {
   doomIfUnseenCalls(reason: string, cause: unknown): void {
     const { scope } = this
     if (!scope.isXidTaken || scope.owner === undefined || scope.whole.#hasCalled) return
-    scope.findOtherBranches((exist) => void (exist && scope.doom(reason, cause)))
+    scope.findOtherBranches((exist) => {
+      if (exist) scope.doom(reason, cause)
+    })
   }
 
   /** The outcome of a call is unknown, and the call may still be running. */

@@ -55,16 +55,16 @@ export function isWrite(text: string, dialect: SqlDialect): boolean {
   return statements.some((statement) => isWritingStatement(statement, dialect))
 }
 
-const commonControl = String.raw`begin(?!\s+not\s+atomic)|start\s+transaction|commit|rollback(?!\s+(?:\w+\s+)?to\b)`
+const standardControl = String.raw`begin(?!\s+not\s+atomic)|start\s+transaction|commit|rollback(?!\s+(?:\w+\s+)?to\b)`
 /** In a CREATE, END closes the body of a trigger or function. */
 const end = String.raw`end(?<!\bcreate\b[^]*)`
 const implicitCommit = String.raw`(?:create|drop)(?!\s+(?:or\s+replace\s+)?temporary|\s+prepare)|alter|rename|truncate|lock`
 const statementOf = (...starts: string[]): RegExp =>
   new RegExp(String.raw`(?:^|;)\s*(?:${starts.join('|')})\b`, 'i')
 const transactionControl: Readonly<Record<SqlDialect, RegExp>> = {
-  postgres: statementOf(commonControl, end, 'abort', String.raw`prepare\s+transaction`),
-  mysql: statementOf(commonControl, implicitCommit, String.raw`set\b[^;]*\bautocommit(?=\s*:?=)`),
-  sqlite: statementOf(commonControl, end),
+  postgres: statementOf(standardControl, end, 'abort', String.raw`prepare\s+transaction`),
+  mysql: statementOf(standardControl, implicitCommit, String.raw`set\b[^;]*\bautocommit(?=\s*:?=)`),
+  sqlite: statementOf(standardControl, end),
 }
 
 /** Whether the text begins or ends a transaction. Savepoints do neither. */

@@ -38,7 +38,7 @@ export function findSources({ kind, node }: StatementNode): readonly Source[] {
     })
   } else if ('relation' in node && node.relation !== undefined && 'relname' in node.relation) {
     const isTarget = kind !== 'CopyStmt' || node.is_from === true
-    const skipsNoRow = kind === 'CopyStmt' || (kind === 'InsertStmt' && !maySkipSome(node))
+    const skipsNoRow = kind === 'InsertStmt' ? !maySkipSome(node) : kind === 'CopyStmt' && isTarget
     blocks.push({ tables: [{ ...tableOf(node.relation), isTarget, skipsNoRow }], equalities: [] })
   }
   walk(node, (key, value) => {

@@ -123,14 +123,9 @@ export class ReadTracker<Session> {
   ): Promise<void> {
     const { xid, plan, values = [], local } = statement
     local.addRows ??= (rows) => this.#addRows(xid, local, rows)
-    const sources: Source[] = []
-    for (const source of plan.sources ?? []) {
-      const hasFound = source.isTarget && findLockKeys !== undefined
-      if (hasFound && source.skipsNoRow) continue
-      const table = hasFound ? await this.#findTable(session, source) : undefined
-      // The locks of a table in another database are kept under another resource id.
-      if (!table || table.home || !namesOneRow(source, table, values)) sources.push(source)
-    }
+    const sources = findLockKeys
+      ? await this.#withoutFound(session, statement)
+      : (plan.sources ?? [])
     if (sources.length === 0 && plan.calls.length === 0) return
     for (const { source, table, read } of await this.#add(session, statement, sources)) {
       read.endedMs = this.now()
@@ -143,6 +138,21 @@ export class ReadTracker<Session> {
       const keys = new Set(found.flatMap((one) => (one.table === read.table ? one.keys : [])))
       read.keys = read.keys.filter((key) => !keys.has(key))
     }
+  }
+
+  /** Returns the sources, except for targets in which a statement that has found a row has missed none. */
+  async #withoutFound(
+    session: Session,
+    { plan, values = [] }: ReadingStatement,
+  ): Promise<Source[]> {
+    const sources: Source[] = []
+    for (const source of plan.sources ?? []) {
+      if (source.skipsNoRow) continue
+      const table = source.isTarget ? await this.#findTable(session, source) : undefined
+      // The locks of a table in another database are kept under another resource id.
+      if (!table || table.home || !namesOneRow(source, table, values)) sources.push(source)
+    }
+    return sources
   }
 
   #addRows(xid: string | undefined, local: LocalReads, rows: TableRows): void {

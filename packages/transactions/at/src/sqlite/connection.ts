@@ -114,7 +114,7 @@ export function openConnection(options: ConnectionOptions): Connection {
 }
 
 /** Sleeps. With the system clock the timer keeps the process alive, because a caller is waiting. */
-export function pause(delayMs: number, clock: Clock): Promise<void> {
+function pause(delayMs: number, clock: Clock): Promise<void> {
   return clock === systemClock ? sleep(delayMs) : sleep(delayMs, clock)
 }
 

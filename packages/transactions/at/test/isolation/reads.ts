@@ -230,7 +230,7 @@ function testBusyTables(driver, open) {
  *   or function whose result that change has influenced.
  */
 export function testDialect(driver, open, cases) {
-  for (const [name, [setUp, change, read]] of Object.entries<any>(cases)) {
+  for (const [name, [setUp, change, read]] of Object.entries<never[]>(cases)) {
     test(`${driver}: a transaction does not commit on ${name}`, async () => {
       await using bank = await openBank(open)
       await bank.reset()

@@ -16,7 +16,7 @@ export function testInheritedWork(driver: string, open: Open): void {
       })
     await checkOut(async () => {
       await bank.run('SELECT * FROM account')
-      await bank.transaction(async (run) => void (await run('INSERT INTO job VALUES (1)')))
+      await bank.transaction((run) => run('INSERT INTO job VALUES (1)'))
     })
     await background
     assert.equal((await bank.rowsOf('SELECT * FROM job')).length, 1)

@@ -7,6 +7,11 @@ import { credit, debit, type FixtureTest } from './fixture.ts'
 const conflict = { code: 'SETTEE_TX_LOCK_CONFLICT' }
 
 export function testSafeDefaults(test: FixtureTest): void {
+  testBesideAt(test)
+  testLostOutcomes(test)
+}
+
+function testBesideAt(test: FixtureTest): void {
   test('no write changes a row that an open AT branch has changed', async (fixture) => {
     const { tx, pool } = fixture
     const other = await fixture.bank.openAt(tx)
@@ -54,7 +59,9 @@ export function testSafeDefaults(test: FixtureTest): void {
     await other.end()
     await fixture.bank.query('DROP TABLE undo_log')
   })
+}
 
+function testLostOutcomes(test: FixtureTest): void {
   test('a statement that is repeated after a timeout of the driver never applies twice', async (fixture) => {
     const run = fixture.run(async () => {
       const client = await fixture.pool.connect()
