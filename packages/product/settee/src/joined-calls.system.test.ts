@@ -8,7 +8,7 @@ import { tcc, transactions, type Tx } from './index.ts'
 import { testApp, type TestedApp } from './testing.ts'
 
 /** What the handler does, in order. */
-type Step = 'write' | 'fail' | 'hang' | 'conflict' | 'call and read' | 'call and write'
+type Step = 'write' | 'fail' | 'hang' | 'conflict' | 'call and read' | 'call and write' | 'commit'
 
 const vouchers = defineContract('shop.Vouchers', {
   redeem: method<Step[], string>(),
@@ -35,6 +35,8 @@ const provider = fromContext((ctx) => {
     runCount++
     for (const step of steps) {
       if (step === 'write') await write({})
+      if (step === 'commit')
+        await transactions(ctx).run({ name: 'fee', propagation: 'REQUIRES_NEW' }, () => write({}))
       if (step === 'call and read') await self.redeem([])
       if (step === 'call and write') await self.redeem(['write'])
       if (step === 'fail') throw new Error('the voucher is not valid')
@@ -96,6 +98,17 @@ for (const scheme of ['bolt', 'dubbo', 'grpc', 'tri']) {
       onHang = () => cancellation.abort()
       const call = () => remote.redeem(['hang'], { signal: cancellation.signal }).catch(ignore)
       await assert.rejects(tx.run({ name: 'order' }, call), { ...rolledBack, message: /unknown/ })
+    })
+
+    test('the transaction is not repeated after the provider has committed its own', async () => {
+      for (const steps of [['commit'], ['commit', 'write']] as Step[][]) {
+        runCount = 0
+        const order = tx.run({ name: 'order', retryOnConflict: true, timeoutMs: 5000 }, () =>
+          remote.redeem(steps).then(() => remote.redeem(['conflict'])),
+        )
+        await assert.rejects(order, { code: 'SETTEE_TX_LOCK_CONFLICT' })
+        assert.equal(runCount, 2)
+      }
     })
 
     test('is not retried after a write, but the transaction is after a conflict', async () => {

@@ -147,6 +147,26 @@ describe('retryOnConflict', () => {
     })
   }
 
+  test('repeats nothing after a REQUIRES_NEW transaction has committed a write', async (t) => {
+    const { tx, write } = open(t)
+    const separately = (work: () => unknown) => tx.run({ name, propagation: 'REQUIRES_NEW' }, work)
+    function conflictAfter(work: () => unknown): Promise<unknown> {
+      let count = 0
+      return tx.run(options, async () => {
+        await separately(work).catch(ignore)
+        if (++count === 1) throw conflict()
+      })
+    }
+    await conflictAfter(ignore)
+    await conflictAfter(() => write('undone').then(fail))
+    for (const work of [() => write('paid'), () => separately(() => write('paid')).then(fail)]) {
+      await assert.rejects(conflictAfter(work), (error) => {
+        assert.equal(error.code, 'SETTEE_TX_LOCK_CONFLICT')
+        return rollbackOf(error)?.status === 'finished'
+      })
+    }
+  })
+
   test('repeats nothing after another error, and gives up after timeoutMs', async (t) => {
     const { tx } = open(t)
     let count = 0

@@ -36,6 +36,8 @@ export const callReport = {
   written: 'written',
   /** The call has met a global lock, so the transaction may succeed if it runs again. */
   conflict: 'conflict',
+  /** The call has written in a transaction of its own, so the caller's must not run again. */
+  separate: 'separate',
 } as const
 
 const coordinatorsKey: unique symbol = Symbol.for('settee.scopeCoordinators')
@@ -161,6 +163,7 @@ export class ScopePart {
    */
   endCall(name: string, report: string | undefined, error?: unknown): void {
     if (error !== undefined && report?.includes(callReport.conflict)) this.scope.hasConflict = true
+    if (report?.includes(callReport.separate)) this.scope.countSeparate(1)
     if (report?.includes(callReport.clean)) return this.cancelWrite()
     if (error === undefined) return
     if (report === undefined) this.#askCoordinator(name, error)
@@ -216,6 +219,10 @@ export class TransactionScope {
   readonly deadlineMs: number | undefined
   /** The scope of the same transaction in which this one runs, as with `runWithXid`. */
   readonly outer: TransactionScope | undefined
+  /** The scope of any transaction whose running function has started this one. */
+  readonly enclosing: TransactionScope | undefined
+  /** How many REQUIRES_NEW transactions within it are running, or may have committed writes. */
+  separateCount = 0
   state: 'open' | 'closing' | 'returned' | 'failed' = 'open'
   hasEnded = false
   /** Set by the `tx.run` that has begun the transaction. Other scopes have only joined it. */
@@ -242,8 +249,15 @@ export class TransactionScope {
     const parent = currentPart(context)
     this.xid = xid
     this.outer = parent?.scope
+    const enclosing = context[scopePart]?.scope
+    this.enclosing = enclosing?.hasEnded === false ? enclosing : undefined
     this.deadlineMs = context.deadlineMs
     this.whole = context[scopePart] = new ScopePart(this, parent)
+  }
+
+  countSeparate(change: number): void {
+    this.separateCount += change
+    this.enclosing?.countSeparate(change)
   }
 
   /** Whether a lock conflict may be why the scope has failed with `error`, which may hide it. */
@@ -283,7 +297,7 @@ export class TransactionScope {
     this.doomedBy ??= branchError(
       'SETTEE_TX_ROLLED_BACK',
       `${xid} cannot commit, although the error was caught, because ${reason}: ${messageOf(cause)}; ` +
-        "let the error end the transaction, or give that work its own with propagation: 'REQUIRES_NEW'",
+        "let the error end the transaction, or give that work its own with propagation: 'REQUIRES_NEW' if it may stay committed after this one rolls back",
       { cause, details: { xid } },
     )
     this.outer?.doom(reason, cause)
@@ -324,9 +338,11 @@ export class TransactionScope {
   /** What to tell the caller when the scope has ended; see {@link callReport}. */
   get report(): string {
     const isClean = this.hasEnded && !this.whole.hasWritten && this.doomedBy === undefined
-    const report = isClean ? callReport.clean : callReport.written
-    const hasConflict = this.state === 'failed' && this.hasMetConflict(this.whole.error)
-    return hasConflict ? `${report},${callReport.conflict}` : report
+    const words: string[] = [isClean ? callReport.clean : callReport.written]
+    if (this.separateCount > 0) words.push(callReport.separate)
+    if (this.state === 'failed' && this.hasMetConflict(this.whole.error))
+      words.push(callReport.conflict)
+    return words.join()
   }
 }
 

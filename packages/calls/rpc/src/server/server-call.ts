@@ -207,7 +207,8 @@ export function reportOf({ context, pendingWork }: ServerCall): string | undefin
   const scope = pendingWork?.scope
   if (scope === undefined) return callReport.clean
   // After a success, no report means the same, and costs nothing.
-  return scope.state === 'returned' && scope.whole.hasWritten ? undefined : scope.report
+  const isOrdinary = scope.whole.hasWritten && scope.separateCount === 0
+  return scope.state === 'returned' && isOrdinary ? undefined : scope.report
 }
 
 /** Aborts the running calls of a connection that has closed. */

@@ -2,10 +2,12 @@
 import {
   backoffMs,
   currentContext,
+  currentPart,
   sleep,
   systemClock,
   type TransactionScope,
 } from '@settee/kit/internal'
+import { txError } from '../errors.ts'
 import { readStatus } from './by-xid.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
 import { reportRollback, type RollbackOutcome } from './rollback-outcome.ts'
@@ -46,6 +48,11 @@ export async function retryOnConflict<Result>(
       const rollback = isConflict
         ? await awaitRollback(ports, attempt.rollback, untilMs)
         : attempt.rollback
+      if (isConflict && attempt.scope!.separateCount > 0) {
+        const conflict = notRepeatedError(transaction.name, rollback.xid, error)
+        reportRollback(conflict, rollback, transaction.onRollback, ports.onWarning)
+        throw conflict
+      }
       const pauseMs = backoffMs(failures, backoff, random)
       const isLate = systemClock.monotonic() + pauseMs >= untilMs
       if (!isConflict || rollback.status !== 'finished' || isLate) {
@@ -56,6 +63,39 @@ export async function retryOnConflict<Result>(
       ports.beforeRepeat?.()
     }
   }
+}
+
+function notRepeatedError(name: string, xid: string, cause: unknown): Error {
+  const message =
+    `the global transaction "${name}" was rolled back after a conflict, and is not repeated: a ` +
+    'transaction with REQUIRES_NEW has written within it. That work stays, and would be done twice; ' +
+    'let it join this transaction, or run it before or after this one'
+  return txError('SETTEE_TX_LOCK_CONFLICT', message, { cause, details: { xid } })
+}
+
+/** Runs a new transaction. If it writes within another one, that one must not be repeated. */
+export function runSeparately<Result>(
+  transaction: NewTransaction,
+  runOnce: (transaction: NewTransaction) => Promise<Result>,
+): Promise<Result> {
+  const enclosing = currentPart()?.scope
+  if (enclosing === undefined) return runOnce(transaction)
+  let scope: TransactionScope | undefined
+  let isRolledBack = false
+  enclosing.countSeparate(1)
+  return runOnce({
+    ...transaction,
+    onBegin(begun) {
+      scope = begun
+      transaction.onBegin?.(begun)
+    },
+    onRollback(outcome) {
+      isRolledBack = true
+      transaction.onRollback?.(outcome)
+    },
+  }).finally(() => {
+    if (isRolledBack || scope?.whole.hasWritten !== true) enclosing.countSeparate(-1)
+  })
 }
 
 /** An attempt that began earlier would read the changes that are still being undone. */

@@ -27,6 +27,7 @@ export interface TxRunOptions {
   /**
    * Runs `work` again in a new transaction after a lock conflict, once the rollback has finished.
    * Attempts begin for at most `timeoutMs`. What `work` does outside the transaction is repeated too.
+   * An attempt in which a `REQUIRES_NEW` transaction has committed writes is not repeated.
    * A `run` that joins a transaction leaves this to the one that began it. Default false.
    */
   readonly retryOnConflict?: boolean | undefined

@@ -47,7 +47,7 @@ import {
   type TransactionStatus,
 } from './by-xid.ts'
 import { CommitVeto } from './commit-veto.ts'
-import { retryOnConflict } from './conflict-retry.ts'
+import { retryOnConflict, runSeparately } from './conflict-retry.ts'
 import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
 import { currentTurn } from './held-branches.ts'
 import { holdLocks } from './hold-locks.ts'
@@ -285,7 +285,8 @@ export class SeataTx implements Tx {
       case 'leave':
         return this.outside(work)
       default: {
-        const runOnce = (one: NewTransaction) => this.#runTraced(one, currentContext(), work)
+        const runTraced = (one: NewTransaction) => this.#runTraced(one, currentContext(), work)
+        const runOnce = (one: NewTransaction) => runSeparately(one, runTraced)
         const run = (beforeCommit?: BeforeCommit, beforeRepeat?: () => void) => {
           const transaction = { name, timeoutMs, onRollback, beforeCommit }
           if (options.retryOnConflict !== true) return runOnce(transaction)
