@@ -9,7 +9,7 @@ import { isSetteeError, messageOf } from '@settee/kit'
 import { forkNode } from '@settee/test-support/process'
 import type { Propagation } from '@settee/tx'
 import { client } from '../src/index.ts'
-import { contractOf, kinds, type Participant } from './support/participant.ts'
+import { contractOf, kinds, type Kind, type Participant } from './support/participant.ts'
 import { marksOf, openFixture, type Outer } from './support/all-modes.ts'
 
 const all = new AsyncDisposableStack()
@@ -84,25 +84,33 @@ for (const [place, act] of Object.entries(places)) {
  */
 async function propagate(act: Act, propagation: Propagation, outer: Outer, step: Step) {
   const marks: string[] = []
+  async function run(kind: Kind, fails: boolean): Promise<void> {
+    const key = `${kind} that ${fails ? 'throws' : 'returns'} in ${outer}`
+    const reported = await act({ kind, key, propagation, fails }).then(
+      () => 'ok',
+      (error: unknown) =>
+        isSetteeError(error, 'SETTEE_TX_PROPAGATION') ? 'refused' : messageOf(error),
+    )
+    // Without a transaction, the try phase would never be confirmed.
+    const isRefused = step === 'refuses' || (step === 'without' && kind === 'TCC')
+    assert.match(reported, isRefused ? /^refused$/ : fails ? /on purpose/ : /^ok$/)
+    if (isRefused) return
+    const isKept = { begins: !fails, joins: outer === 'commit' && !fails, without: true }[step]
+    marks.push(...marksOf(kind, key, isKept))
+  }
+  // Joined work that throws prevents the commit, although its error is caught.
+  const preventsCommit = step === 'joins' && outer === 'commit'
   await within(outer, async () => {
     for (const kind of kinds) {
-      for (const fails of [false, true]) {
-        const key = `${kind} that ${fails ? 'throws' : 'returns'} in ${outer}`
-        const reported = await act({ kind, key, propagation, fails }).then(
-          () => 'ok',
-          (error: unknown) =>
-            isSetteeError(error, 'SETTEE_TX_PROPAGATION') ? 'refused' : messageOf(error),
-        )
-        // Without a transaction, the try phase would never be confirmed.
-        const isRefused = step === 'refuses' || (step === 'without' && kind === 'TCC')
-        assert.match(reported, isRefused ? /^refused$/ : fails ? /on purpose/ : /^ok$/)
-        if (isRefused) continue
-        // As in Seata, only the caller that began a transaction ends it.
-        const isKept = { begins: !fails, joins: outer === 'commit', without: true }[step]
-        marks.push(...marksOf(kind, key, isKept))
-      }
+      await run(kind, false)
+      if (!preventsCommit) await run(kind, true)
     }
   })
+  for (const kind of preventsCommit ? kinds : [])
+    await assert.rejects(
+      within(outer, () => run(kind, true)),
+      { code: 'SETTEE_TX_ROLLED_BACK' },
+    )
   return marks
 }
 

@@ -20,6 +20,7 @@ const factoryNames: ReadonlySet<string | symbol> = new Set([
  *
  * ```ts
  * const auditLog = outsideTransactions(new pg.Pool({ database: 'audit' }))
+ * auditLog.on('error', (error) => console.warn(error.message))
  * const source = new DataSource({ type: 'postgres', driver: outsideTransactions(pg) })
  * ```
  *

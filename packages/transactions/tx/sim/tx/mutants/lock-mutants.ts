@@ -56,7 +56,7 @@ export const lockMutants: readonly Mutant[] = [
     patches: [
       {
         path: `${core}/settle.ts`,
-        from: `  if (isCommitting(status)) releaseLocks(state, transaction.branches, step)`,
+        from: `  if (isCommitting(status)) releaseLocks(state, transaction, transaction.branches, step)`,
         to: ``,
       },
     ],
