@@ -35,6 +35,7 @@ export { callOutsideTransaction, findWriteRefusal, withoutXid } from './request/
 export {
   callReport,
   currentPart,
+  findEnclosingScope,
   reportHeader,
   scopeCoordinators,
 } from './request/transaction-scope.ts'

@@ -98,6 +98,7 @@ export function failByConflict(environment: LockEnvironment, conflict: Conflict)
     attempt.lockConflict = { environment, conflict }
     return error
   }
+  if (error.details?.['enclosingXid'] !== undefined) return error
   const advice =
     currentContext().xid === undefined
       ? 'If the local transaction calls no other service, retryOnLockConflict() can run it again'

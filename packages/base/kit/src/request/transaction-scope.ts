@@ -62,6 +62,13 @@ const conflictCodes: ReadonlySet<unknown> = new Set([
   'P2034',
 ])
 
+/** The running scope of `xid` whose function has started the caller, even if that has left it. */
+export function findEnclosingScope(xid: string): TransactionScope | undefined {
+  let scope = (currentContext() as ScopedContext)[scopePart]?.scope
+  while (scope !== undefined && scope.xid !== xid) scope = scope.enclosing
+  return scope?.hasEnded === false ? scope : undefined
+}
+
 /** Whether a lock conflict has caused `error`, however it was wrapped. */
 export function isConflict(error: unknown): boolean {
   return errorsWithin(error)

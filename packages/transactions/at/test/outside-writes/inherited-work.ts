@@ -4,6 +4,21 @@ import { test } from 'node:test'
 import { addSeven, openBank, type Open } from './cases.ts'
 
 export function testInheritedWork(driver: string, open: Open): void {
+  test(`${driver}: work that waits for its enclosing transaction names it`, async () => {
+    await using bank = await openBank(open, { lockWaitMs: 500 })
+    await bank.reset()
+    await bank.tx.run({ name: 'checkout' }, async () => {
+      const write = () => bank.run(addSeven)
+      await write()
+      const isSelfWait = (error) => error.details.enclosingXid === bank.tx.currentXid()
+      await assert.rejects(bank.tx.outside(write), isSelfWait)
+      await assert.rejects(
+        bank.tx.run({ name: 'fee', propagation: 'REQUIRES_NEW' }, write),
+        isSelfWait,
+      )
+    })
+  })
+
   test(`${driver}: work that is not awaited causes a rollback only if it writes`, async () => {
     await using bank = await openBank(open, { outsideTables: ['job'] })
     await bank.reset()

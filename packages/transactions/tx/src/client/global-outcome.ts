@@ -34,6 +34,7 @@ import {
   type GlobalRollbackResponse,
   type TransactionResult,
 } from '../protocol/index.ts'
+import { readConflictError } from './lock-conflict.ts'
 
 type Ending =
   | 'undecided'
@@ -97,8 +98,7 @@ export function findCommitError(
     case 'vetoed':
       if (response.exceptionCode === ExceptionCode.LockKeyConflict) {
         const error = txMessageCatalog.identify(response.msg)?.values['why'] ?? response.msg
-        const message = txMessageCatalog.format('tx.readConflict', { xid, error })
-        return txError('SETTEE_TX_LOCK_CONFLICT', message, { details: { xid } })
+        return readConflictError(xid, error)
       }
       return txError('SETTEE_TX_ROLLED_BACK', response.msg, { details: { xid } })
     case 'incomplete':

@@ -3,7 +3,7 @@
  * Seata's text, followed by Settee's explanation (core/refusal.ts). The protocol has no separate
  * fields for the details, so they are parsed from that string.
  */
-import type { SetteeError } from '@settee/kit/internal'
+import { findEnclosingScope, type SetteeError } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
 
@@ -16,8 +16,45 @@ export function lockConflictError(
   refusal: string,
   details: Readonly<Record<string, unknown>>,
 ): SetteeError {
-  return txError('SETTEE_TX_LOCK_CONFLICT', describeConflict(refusal), {
-    details: { ...details, ...heldRowPattern.exec(refusal)?.groups },
+  const held = heldRowPattern.exec(refusal)?.groups
+  const allDetails = { ...details, ...held }
+  return (
+    findSelfWait(`row ${held?.['row']}`, held?.['holder'], allDetails) ??
+    txError('SETTEE_TX_LOCK_CONFLICT', describeConflict(refusal), { details: allDetails })
+  )
+}
+
+/** Returns the error for a transaction that cannot commit because of what it has read. */
+export function readConflictError(
+  xid: string,
+  error: string,
+  details: Readonly<Record<string, unknown>> = {},
+): SetteeError {
+  const reason = txMessageCatalog.identify(error)
+  const writer = reason?.code === 'tx.readUndecided' ? reason.values['xid'] : undefined
+  const message = txMessageCatalog.format('tx.readConflict', { xid, error })
+  return (
+    findSelfWait(`a row that ${xid} has read`, writer, { xid, ...details }) ??
+    txError('SETTEE_TX_LOCK_CONFLICT', message, { details: { xid, ...details } })
+  )
+}
+
+/**
+ * Returns an error if the holder is a transaction whose function has started the waiting work. The
+ * wait is not refused in advance, because it ends well if the function does not await that work.
+ */
+function findSelfWait(
+  row: string,
+  holder: string | undefined,
+  details: Readonly<Record<string, unknown>>,
+): SetteeError | undefined {
+  if (holder === undefined || findEnclosingScope(holder) === undefined) return undefined
+  const message =
+    `${row} is held by the enclosing global transaction ${holder}, which cannot end while it ` +
+    'awaits this work; remove tx.outside() or REQUIRES_NEW so that the work joins it, or start the ' +
+    'work with tx.afterCommit()'
+  return txError('SETTEE_TX_LOCK_CONFLICT', message, {
+    details: { ...details, enclosingXid: holder },
   })
 }
 

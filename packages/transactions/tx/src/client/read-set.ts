@@ -1,6 +1,5 @@
 /** The plain reads of a transaction in this process that the coordinator has not checked yet. */
 import { remember, type Clock, type SetteeError } from '@settee/kit/internal'
-import { txError } from '../errors.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
 import {
   anyName,
@@ -10,6 +9,7 @@ import {
   type ReadRows,
   type Suspect,
 } from '../protocol/reads.ts'
+import { readConflictError } from './lock-conflict.ts'
 
 /** Times are on the monotonic clock. The rows may become fewer until the read is sent. */
 export interface TrackedRead extends ReadRows {
@@ -97,7 +97,7 @@ export class ReadSet {
       },
       judge: (message) => {
         const found = decodeSuspects(message)
-        if (found === undefined) return readConflictError(this.#xid, reads[0]!, message)
+        if (found === undefined) return conflictOf(this.#xid, reads[0]!, message)
         checkedAt = found.checkedAt
         const overlapping = found.suspects.find(
           (one) => this.#endOf(one) > reads[one.readIndex]!.beganMs,
@@ -106,7 +106,7 @@ export class ReadSet {
         const { table } = reads[overlapping.readIndex]!
         const code = overlapping.xid === '' ? 'tx.readMaybeRolledBack' : 'tx.readTableRolledBack'
         const reason = txMessageCatalog.format(code, { table, xid: overlapping.xid })
-        return readConflictError(this.#xid, reads[overlapping.readIndex]!, reason)
+        return conflictOf(this.#xid, reads[overlapping.readIndex]!, reason)
       },
       accept: () => {
         if (isEarly) return
@@ -126,15 +126,8 @@ export class ReadSet {
   }
 }
 
-function readConflictError(
-  xid: string,
-  { resourceId, table }: ReadRows,
-  error: string,
-): SetteeError {
-  const message = txMessageCatalog.format('tx.readConflict', { xid, error })
-  return txError('SETTEE_TX_LOCK_CONFLICT', message, {
-    details: { xid, resourceId, table, failFast: true },
-  })
+function conflictOf(xid: string, { resourceId, table }: ReadRows, error: string): SetteeError {
+  return readConflictError(xid, error, { resourceId, table, failFast: true })
 }
 
 function hasRows({ keys, conditionColumns }: ReadRows): boolean {
