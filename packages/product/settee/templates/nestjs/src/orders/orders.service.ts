@@ -2,9 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { Injectable } from '@nestjs/common'
 import { InjectRepository } from '@nestjs/typeorm'
 import type { Producer } from 'settee'
-import { retryOnLockConflict } from 'settee/at/postgres'
 import { GlobalTransaction, InjectProducer } from 'settee/nestjs'
-import { DataSource, MoreThanOrEqual, Repository, type EntityManager } from 'typeorm'
+import { DataSource, MoreThanOrEqual, Repository } from 'typeorm'
 import { shopError } from '../errors'
 import { orderPlaced } from '../topics'
 import { Order } from './order.entity'
@@ -29,16 +28,14 @@ export class OrdersService {
   @GlobalTransaction({ name: 'place order' })
   async place({ sku, quantity, card }: PlaceOrderDto): Promise<Order> {
     const order = { id: randomUUID(), sku, quantity }
-    // If another order holds the product's row, this waits without occupying a connection of the pool.
-    await retryOnLockConflict(() =>
-      this.source.transaction((manager) => this.store(manager, order)),
-    )
+    await this.store(order)
     await this.producer.send(orderPlaced, { orderId: order.id })
     await this.payments.charge(card)
     return order
   }
 
-  private async store(manager: EntityManager, order: Order): Promise<void> {
+  private async store(order: Order): Promise<void> {
+    const { manager } = this.source
     const { sku, quantity } = order
     const inStock = { sku, stock: MoreThanOrEqual(quantity) }
     const { affected } = await manager.decrement(Product, inStock, 'stock', quantity)
