@@ -3,6 +3,7 @@
  * The test plays the coordinator, and also sends sequences that no coordinator would.
  */
 import assert from 'node:assert/strict'
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { randomUUID } from 'node:crypto'
 import { test } from 'node:test'
 import { systemClock } from '@settee/kit'
@@ -28,6 +29,8 @@ export interface Source {
   readonly countWaiting?: () => Promise<number>
 }
 
+const asOtherRequest = AsyncLocalStorage.snapshot()
+
 export function sqlSource<Connection>(
   once: Barrier<Connection>,
   run: (connection: Connection, sql: string) => unknown,
@@ -37,7 +40,7 @@ export function sqlSource<Connection>(
     write: (step, letter, { fails = false, meanwhile } = {}) =>
       once(step, async (db) => {
         await run(db, `INSERT INTO trail VALUES ('${step.xid}', '${letter}')`)
-        await meanwhile?.()
+        if (meanwhile !== undefined) await asOtherRequest(meanwhile)
         if (fails) throw new Error('wanted')
       }),
     async read(xid) {
