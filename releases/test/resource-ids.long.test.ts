@@ -7,6 +7,7 @@ import { createTemporaryFolder } from '@settee/test-support/folder'
 import { createFileOwner, onCleanUp } from '@settee/test-support/owner'
 import { startTestPostgres, type TestPostgres } from '@settee/test-support/postgres'
 import { until } from '@settee/test-support/until'
+import { outsideTransactions } from '@settee/tx'
 import pg from 'pg'
 import type * as At from 'settee/at/postgres'
 import type * as Journal from '@settee/journal/internal'
@@ -49,7 +50,10 @@ async function startCoordinator(t: TestContext, release: Release, dir: string, p
     const { user, password, port } = database
     const connectionString = `postgres://${user}:${password}@localhost/postgres?host=127.0.0.1&port=${port}`
     const tx = release.createTx({ applicationId, address: server.address })
-    const pool = release.at(tx, new pg.Pool({ connectionString }), { lockWaitMs: 0 })
+    const driverPool = new pg.Pool({ connectionString })
+    // Both releases run in this process, and the current one does not know the other's wrapper.
+    if (release === old) outsideTransactions(driverPool)
+    const pool = release.at(tx, driverPool, { lockWaitMs: 0 })
     onCleanUp(t, () => tx.close().then(() => pool.end()))
     await tx.resources.port.isLockable('', 'none', 'none:1')
     async function change(): Promise<string> {

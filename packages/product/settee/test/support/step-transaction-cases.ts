@@ -1,5 +1,6 @@
 /** The tests that a global transaction in a step commits at most once. */
 import assert from 'node:assert/strict'
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { DatabaseSync } from 'node:sqlite'
 import { test, type TestContext } from 'node:test'
 import { at } from '@settee/at/sqlite'
@@ -336,6 +337,8 @@ export function testEndedAttempts(kind: StepKind): void {
   })
 }
 
+const outsideStep = AsyncLocalStorage.snapshot()
+
 export function testForgotten(kind: StepKind): void {
   /** Commits without learning the outcome, and then makes the coordinator forget it. */
   async function loseOutcome(t: TestContext, server: TxServer, step: Step, direct: Tx) {
@@ -346,7 +349,7 @@ export function testForgotten(kind: StepKind): void {
     } finally {
       await until(() => relay.lostCount() > 0)
       await lossy.close()
-      await direct.commit(await direct.begin({ name: 'later' }))
+      await outsideStep(async () => direct.commit(await direct.begin({ name: 'later' })))
       // The bare status would stay for ten more minutes.
       server.state.restoreDisplacedEnds([])
     }
