@@ -84,9 +84,10 @@ export function rolledBack(why: string, cause?: unknown): SetteeError {
 }
 
 /** Replaces advice that only a TypeScript application can follow. */
-export function messageForClient({ message }: SetteeError): string {
+export function messageForClient({ code, message }: SetteeError): string {
+  const advice = '. Run the local transaction again, unless it calls another service'
   return message.replace(
-    /The option retryOnConflict .*|If the local transaction .*/,
-    'Run the local transaction again, unless it calls another service',
+    /\. (?:The option retryOnConflict .*? transaction|If the local transaction .*? run it again)/,
+    code === 'SETTEE_DBPROXY_IN_DOUBT' ? '' : advice,
   )
 }

@@ -41,7 +41,7 @@ export function mysqlMode(onStatement: OnStatement, isBuffered = false): Connect
 /** Runs statements itself, as AT mode runs changes, except those that a cursor reads. */
 function postgresMode(onStatement: OnStatement): SqlMode {
   return {
-    passesOnPool: async (_pool, text) => text.includes('generate_series'),
+    passesOnPool: async (_pool, { text }) => text.includes('generate_series'),
     async retryOnConflict(_xid, attempt) {
       const outcome = await attempt()
       if ('conflict' in outcome) throw outcome.conflict.error
