@@ -18,6 +18,7 @@ import {
   callWithContext,
   currentContext,
   preparePolicyOf,
+  remember,
   type RequestContext,
 } from '@settee/kit/internal'
 import {
@@ -30,7 +31,7 @@ import {
   trackStatement,
 } from '../caller-context.ts'
 import type { Conflict } from '../lock-conflict.ts'
-import type { SeesOutsideWrites } from '../outside-writes.ts'
+import { outsideXid, type SeesOutsideWrites } from '../outside-writes.ts'
 import { refuse } from '../refuse.ts'
 import { inDriver, WatchedStatement, runForStatement } from '../watch-statement.ts'
 import type { ClientMode, Handled, PgMode } from './mode.ts'
@@ -150,6 +151,8 @@ export class PgConnection implements InternalQueryHost {
   /** The driver's original `_pulseQueryQueue`. */
   readonly #pulseDriverQueue: () => void
   readonly #callers = new WeakMap<DriverQuery, Caller>()
+  /** The texts that the mode has recently ignored outside of global transactions. */
+  readonly #ignoredUntilMs = new Map<unknown, number>()
   #mode: ClientMode | undefined
   /** The query that AT mode is handling, with exclusive use of the connection. */
   #heldQuery: DriverQuery | undefined
@@ -267,7 +270,9 @@ export class PgConnection implements InternalQueryHost {
 
   #needsInterception(query: DriverQuery): boolean {
     if (this.#mode?.isOpen === true || query === this.#cleanupRollback) return true
-    return this.#callers.get(query)?.xid !== undefined
+    const xid = this.#callers.get(query)?.xid
+    if (xid !== outsideXid || query.refusalToIntercept === undefined) return xid !== undefined
+    return (this.#ignoredUntilMs.get(query.text) ?? 0) < performance.now()
   }
 
   /** Replaces `_pulseQueryQueue`, which the driver calls whenever it may send a query. */
@@ -418,8 +423,8 @@ export class PgConnection implements InternalQueryHost {
       return mode.isOpen ? mode.handle({ text: 'ROLLBACK' }, undefined) : emptyRollbackResult
     }
     if (query.refusalToIntercept !== undefined) {
-      if (await mode.ignores?.(query.text as string, xid)) return undefined
-      throw query.refusalToIntercept
+      if (!(await mode.ignores?.(query.text as string, xid))) throw query.refusalToIntercept
+      return void remember(this.#ignoredUntilMs, 16, query.text, performance.now() + 1000)
     }
     if (!(query instanceof this.#Query)) return this.#handleStream(mode, query, xid)
     const { name, text = this.#textOf(name), values, binary } = query
