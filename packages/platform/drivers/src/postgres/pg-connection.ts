@@ -321,7 +321,8 @@ export class PgConnection implements InternalQueryHost {
   #processHeldQuery(query: DriverQuery, caller: Caller): void {
     // `pool.query` tracks its own statements.
     const outcome = this.#handle(query, caller).catch((error: unknown) => {
-      if (!caller.isPooled) noteStatementError(query.text, error)
+      // After a lost connection, the caller already has its error.
+      if (!caller.isPooled && !this.#isHeldQueryFailed) noteStatementError(query.text, error)
       return { error }
     })
     const tracked = caller.isPooled ? outcome : trackStatement(query.text, outcome)
