@@ -1,4 +1,5 @@
 /** The connections to PostgreSQL, and the decision whether a failed write may have been applied. */
+import { outsideTransactions } from '@settee/drivers/internal/guard'
 import { ConnectionPool, type Lease } from '@settee/drivers/internal/pool'
 import { hostOf, readTlsOptions, withoutTls } from '@settee/drivers/internal/url'
 import { importDriver } from '@settee/drivers/internal/versions'
@@ -127,6 +128,8 @@ export class PostgresPool {
       ...this.#clientOptions,
     })
     client.on('error', () => this.#failedClients.add(client))
+    // The users of this pool decide by themselves what may happen in a global transaction.
+    outsideTransactions(client)
     await client.connect().catch((error: unknown) => {
       client.connection.stream.destroy()
       throw error

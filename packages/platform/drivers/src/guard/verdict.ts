@@ -21,8 +21,6 @@ export interface Statement {
 }
 
 const barrierTable = /\b(?:settee_barrier|tcc_fence_log)\b/
-/** The state store decides by itself what may happen in a transaction. Locks and sequences may. */
-const stateTable = /\bsettee_state/
 
 /** Whether a write in this context must be undone if a global transaction rolls back. */
 export function isInTransaction(context: RoutedContext): boolean {
@@ -59,7 +57,7 @@ export function findRefusal(context: RequestContext, statement: Statement): Erro
     ? scope!.abort !== undefined || scope!.hasFailed
     : scope !== undefined && role !== 'outside'
   if (!escapesTransaction && !escapesBarrier) return undefined
-  if (text !== undefined && (!isWrite(text, dialect) || stateTable.test(text))) return undefined
+  if (text !== undefined && !isWrite(text, dialect)) return undefined
   if (!escapesBarrier) return unwrappedError(context, statement)
   return barrierError(scope!, isOwnConnection)
 }
