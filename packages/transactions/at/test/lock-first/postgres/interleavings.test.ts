@@ -99,11 +99,17 @@ describe('interleavings of lock first on PostgreSQL', () => {
         await f.warmUp(statement, [1, id])
         const xid = await f.tx.begin({ name: 'holder' })
         const client = await f.ordinary.connect()
-        await runWithXid(xid, () => client.query(`BEGIN; ${holder}`))
-        const locked = new Promise<void>((resolve) => f.afterNextLock(resolve))
+        const [changed, locked] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+        const local = runWithXid(xid, async () => {
+          await client.query(`BEGIN; ${holder}`)
+          changed.resolve()
+          await locked.promise
+          await client.query('COMMIT')
+        }).finally(() => client.release())
+        await Promise.race([changed.promise, local])
+        f.afterNextLock(locked.resolve)
         const run = Promise.allSettled([f.tx.run({ name: 'a' }, () => f.query(statement, [1, id]))])
-        await locked
-        await runWithXid(xid, () => client.query('COMMIT')).finally(() => client.release())
+        await local
         await f.tx.commit(xid)
         await run
         assert.equal(await f.money(id), money)
