@@ -23,12 +23,12 @@ export function createReadCatalog(
     scopeOf: async (session) => (await session.state()).database ?? '',
     async findTable(session, name) {
       const table = await load(session, name)
-      return table && !isView(table) ? describe(table, resourceId) : undefined
+      return table && !table.isView ? describe(table, resourceId) : undefined
     },
     async findIndirectTables(session, { sources = [], calls }) {
       for (const source of sources) {
         const table = await load(session, source)
-        if (table !== undefined && isView(table)) return [anyName]
+        if (table?.isView) return [anyName]
       }
       return (await callsStoredFunction(session, calls)) ? [anyName] : []
     },
@@ -47,10 +47,6 @@ async function callsStoredFunction(
     names,
   )
   return rows.length > 0
-}
-
-function isView({ definition }: Table): boolean {
-  return definition === ''
 }
 
 function describe(table: Table, resourceId: string): ReadTable {
