@@ -73,7 +73,7 @@ export interface Dialect extends Grammar {
   viewSql(name: TableName): string
   /**
    * SQL that limits row lock waits. `outlivesTransaction` is true if the limit remains set after
-   * the transaction.
+   * the transaction. In PostgreSQL, it returns the backend's process id.
    */
   lockWait(ms: number): { readonly sql: string; readonly outlivesTransaction: boolean }
   literalOf(value: ExposedValue): string

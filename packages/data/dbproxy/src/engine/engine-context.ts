@@ -2,6 +2,7 @@
 import type { CompiledRules } from '../core/layout.ts'
 import type { Catalog } from './catalog.ts'
 import type { Ids, MoveWatch, Shard } from './components.ts'
+import type { Deadlocks } from './deadlocks.ts'
 import type { Dialect, ParseResult } from './dialect.ts'
 import type { EngineOptions, Limits } from './options.ts'
 import type { RouteCache } from './route-cache.ts'
@@ -17,6 +18,7 @@ export interface EngineContext {
   readonly shards: readonly Shard[]
   readonly catalog: Catalog
   readonly routeCache: RouteCache
+  readonly deadlocks: Deadlocks
   readonly ids: Ids
   /** Undefined unless the rules declare a move. */
   readonly watch: MoveWatch | undefined

@@ -20,6 +20,7 @@ import { openIds } from '../ids/ids.ts'
 import { watchMove } from '../move/watch.ts'
 import { openShard } from '../shards/shard.ts'
 import { Catalog } from './catalog.ts'
+import { Deadlocks } from './deadlocks.ts'
 import type { Dialect, ParseResult } from './dialect.ts'
 import type { EngineContext } from './engine-context.ts'
 import { limitTable, type EngineOptions, type EngineWatch, type Limits } from './options.ts'
@@ -55,6 +56,7 @@ export class Engine implements EngineContext {
   readonly shards: readonly Shard[]
   readonly catalog: Catalog
   readonly routeCache: RouteCache
+  readonly deadlocks: Deadlocks
   readonly ids: Ids
   readonly watch: MoveWatch | undefined
   readonly statistics: Statistics
@@ -90,6 +92,7 @@ export class Engine implements EngineContext {
     this.shards = shards
     this.catalog = new Catalog(dialect, rules, shards, clock)
     this.routeCache = new RouteCache(dialect, this.catalog)
+    this.deadlocks = new Deadlocks({ ...sharedOptions, shards, lockWaitMs: limits.lockWaitMs })
     this.ids = openIds({
       dialect: dialect.name,
       firstShard: shards[0]!,

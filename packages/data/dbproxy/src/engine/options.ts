@@ -67,8 +67,8 @@ export interface EngineOptions<Pool, Shard extends string = string> {
   /** Maximum time to wait for a connection to a shard, in ms. Default 10,000. */
   readonly connectTimeoutMs?: number
   /**
-   * Maximum time to wait for a row lock in a transaction over several shards, in ms. No server can
-   * detect a deadlock that spans shards. Default 10,000.
+   * Maximum time to wait for a row lock in a transaction over several shards, in ms. It also ends
+   * a deadlock across shards if the login may not see the lock waits. Default 10,000.
    */
   readonly lockWaitMs?: number
   /**

@@ -15,6 +15,7 @@ import type { Finding } from './options.ts'
 import type { Side } from './components.ts'
 import type { Call, Frontend, Link, Reader, Session, Statement, Summary } from './ports.ts'
 import { completedReader } from './read-shards.ts'
+import { releaseLocks } from './release-locks.ts'
 import { noRowLimitSql, readRowLimit, rowLimitSql, setRowLimit } from './row-limit.ts'
 import { runSettingOnLink, readsSystemVariable } from './run-setting.ts'
 import type { Access, CachedRoute, Traits } from './route-cache.ts'
@@ -394,11 +395,14 @@ class SessionState implements SessionControl {
 
   fail(error: unknown): void {
     const { transaction, lastLink, engine } = this
+    engine.deadlocks.explain(this.links, error)
     this.endObserved(error)
     if (lastLink?.link.isClosed === true) engine.shards[lastLink.shard]!.suspect(lastLink.server)
     if (transaction === undefined) return
-    if (engine.dialect.name === 'postgres') transaction.isFailed = true
-    else if (endsTransaction(error) || isSetteeError(error, 'SETTEE_DBPROXY_MOVING')) {
+    if (engine.dialect.name === 'postgres') {
+      transaction.isFailed = true
+      this.ending ??= releaseLocks(transaction, error)?.then(() => (this.ending = undefined))
+    } else if (endsTransaction(error) || isSetteeError(error, 'SETTEE_DBPROXY_MOVING')) {
       // The client must end a joined transaction, or its next write would run without the xid.
       transaction.isFailed = true
       if (transaction.joined !== undefined) return

@@ -179,7 +179,7 @@ export class Transaction {
       this.#links.drop(heldLink)
       throw error
     }
-    this.members.push(heldLink)
+    if (this.members.push(heldLink) === 2) this.#engine.deadlocks.watch(this.#links, this.members)
     try {
       await this.#attachAt(heldLink)
       for (const { text: sql, values, sessionSetting } of this.#steps) {
@@ -193,8 +193,8 @@ export class Transaction {
   }
 
   /**
-   * No server detects a deadlock that spans shards, so lock waits are limited once a second shard
-   * has joined.
+   * Lock waits are limited once a second shard has joined, which ends a deadlock that deadlocks.ts
+   * cannot see.
    */
   async limitWaits(heldLink: HeldLink): Promise<void> {
     if (heldLink.hasLockWait || this.#isIntercepted(heldLink.server) || this.members.length < 2)
@@ -202,7 +202,7 @@ export class Transaction {
     const { sql, outlivesTransaction } = this.#engine.dialect.lockWait(
       this.#engine.limits.lockWaitMs,
     )
-    await runQuery(heldLink, sql)
+    await this.#engine.deadlocks.identify(this.#links, heldLink, runQuery(heldLink, sql), runQuery)
     heldLink.hasLockWait = true
     heldLink.isDirty ||= outlivesTransaction
   }

@@ -124,8 +124,8 @@ export const postgresDialect: Dialect = {
         SELECT FROM pg_catalog.pg_rewrite r JOIN pg_catalog.pg_depend ON objid = r.oid
           JOIN pg_catalog.pg_class t ON t.oid = refobjid WHERE ev_class = v.oid AND t.relrowsecurity))`,
   lockWait: (ms) => ({
-    sql: `SELECT pg_catalog.set_config('lock_timeout', '${Math.ceil(ms)}', true)
-      WHERE pg_catalog.current_setting('lock_timeout') = '0'`,
+    sql: `SELECT pg_catalog.pg_backend_pid(), CASE WHEN pg_catalog.current_setting('lock_timeout') = '0'
+      THEN pg_catalog.set_config('lock_timeout', '${Math.ceil(ms)}', true) END`,
     outlivesTransaction: false,
   }),
 

@@ -97,6 +97,10 @@ export interface RowShape<Form> {
 export interface Link<Form = unknown, Row = unknown, Head = unknown> {
   /** True once its connection has ended or cannot be trusted. */
   readonly isClosed: boolean
+  /** Whether a statement has been sent, and has not ended. */
+  readonly isBusy: boolean
+  /** The process id (PostgreSQL) or connection id (MySQL) that the server sent at the login. */
+  readonly backendId: number
   /**
    * Runs a statement; resolves when its columns are known. Server errors, here or from `read`, are
    * the drivers' Errors, with `code` (the SQLSTATE in PostgreSQL) or `errno` (MySQL).

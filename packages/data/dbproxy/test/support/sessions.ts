@@ -172,21 +172,6 @@ function testCommits(): void {
     await cluster.tx.run({ name: 'succeeds' }, write)
     assert.deepEqual(await money(), [100, 100, 8, 100])
   })
-
-  test('a deadlock across two shards, which no server detects, ends by a timeout', async () => {
-    await using other = await openSqlClient(cluster, { rules, tx: cluster.tx, lockWaitMs: 1000 })
-    const both = [client, other]
-    for (const [at, one] of both.entries()) {
-      await run('BEGIN', one)
-      await run(`UPDATE account SET money = 1 WHERE id = ${at}`, one)
-    }
-    const crossing = both.map(async (one, at) => {
-      const { message } = await one.runQuery(`UPDATE account SET money = 2 WHERE id = ${1 - at}`)
-      await run('ROLLBACK', one)
-      return message
-    })
-    assert.match((await Promise.all(crossing)).join(), /timeout/)
-  })
 }
 
 function testState(): void {

@@ -83,6 +83,14 @@ export class WireLink implements Link<Form, Buffer, Head>, Pipeline {
       .on('close', () => this.#closeAfterLoss())
   }
 
+  get isBusy(): boolean {
+    return this.#sink !== undefined
+  }
+
+  get backendId(): number {
+    return this.#serverSocket.threadId
+  }
+
   /** `sink.end` is called exactly once, and never during this call. */
   request(messages: readonly Buffer[], phase: Phase, sink: ReplySink): void {
     this.#requestAll(messages, [{ phase, sink }])

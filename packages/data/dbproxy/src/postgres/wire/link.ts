@@ -110,6 +110,14 @@ export class WireLink implements Link<Form, Buffer, Buffer> {
     backend.socket.on('close', () => this.#closeAfterLoss('the server closed the connection'))
   }
 
+  get isBusy(): boolean {
+    return this.#exchange !== undefined
+  }
+
+  get backendId(): number {
+    return this.backend.processId
+  }
+
   /** Sends the messages that are buffered in `output`. */
   send(exchange: Exchange): void {
     assert(this.#exchange === undefined, 'a link runs one statement at a time')

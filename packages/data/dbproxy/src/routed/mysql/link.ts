@@ -11,6 +11,7 @@ export type Form = object
 export type Connection = Mysql2Connection &
   Pausable & {
     config: Record<string, unknown>
+    readonly threadId: number
     readonly stream: { destroy(): void }
     unprepare(options: unknown): unknown
   }
@@ -78,6 +79,14 @@ export class MysqlLink implements Link<Form, unknown, Head> {
     connection
       .prependListener('error', this.#onConnectionLost)
       .prependListener('end', this.#onConnectionLost)
+  }
+
+  get isBusy(): boolean {
+    return this.#command !== undefined
+  }
+
+  get backendId(): number {
+    return this.connection.threadId
   }
 
   /**

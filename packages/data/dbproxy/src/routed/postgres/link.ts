@@ -17,6 +17,7 @@ export type Head = readonly Field[]
 
 export type PoolClient = DriverClient & {
   readonly connection: { readonly stream: Pausable }
+  readonly processID: number
   query(query: DriverQuery): unknown
   release(isBroken: boolean): void
   ref(): void
@@ -66,6 +67,14 @@ export class PgLink implements Link<undefined, Row, Head> {
     for (const [emitter, name, listener] of this.#listeners) {
       emitter.prependListener(name, listener as () => void)
     }
+  }
+
+  get isBusy(): boolean {
+    return this.client.readyForQuery !== true
+  }
+
+  get backendId(): number {
+    return this.client.processID
   }
 
   /**

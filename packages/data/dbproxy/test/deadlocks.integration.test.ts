@@ -1,0 +1,3 @@
+import { testDeadlocks } from './support/deadlocks.ts'
+
+testDeadlocks('mysql')
