@@ -4,13 +4,6 @@
 
 type Row = readonly (string | null)[]
 
-export interface Trigger {
-  /** In lower case, for example `insert update`. */
-  readonly events: string
-  /** The trigger's code in lower case, without comments and string literals. */
-  readonly source: string
-}
-
 export interface UniqueKey {
   readonly name: string
   readonly isPrimary: boolean
@@ -31,7 +24,8 @@ export interface Cascade {
 type Action = 'cascade' | 'set null' | 'set default' | 'restrict' | 'no action'
 
 export interface Constraints {
-  readonly triggers: readonly Trigger[]
+  /** MySQL only. */
+  readonly hasTriggers: boolean
   /** Only keys on whole columns that cover all rows: no expression or partial indexes. */
   readonly uniqueKeys: readonly UniqueKey[]
   /**
@@ -41,7 +35,7 @@ export interface Constraints {
 }
 
 /**
- * @param rows of kind, name and detail: `trigger`, its table, and `events:source`; `unique` or
+ * @param rows of kind, name and detail: `trigger` and its table; `unique` or
  *   `primary`, the index, and one of its columns (none for an expression); `cascade`, its table,
  *   and the other fields of a {@link Cascade} as a JSON array.
  */
@@ -57,6 +51,9 @@ export function readConstraints(table: string, rows: readonly Row[]): Constraint
       isPrimary: keyRows[0]![0] === 'primary',
       columns: [...new Set(keyRows.map(([, , column]) => column!.toLowerCase()))],
     }))
+  const hasTriggers = rows.some(
+    ([kind, name]) => kind === 'trigger' && name!.toLowerCase() === table.toLowerCase(),
+  )
   const cascades = rows
     .filter(([kind]) => kind === 'cascade')
     .map(([, name, detail]): Cascade => {
@@ -64,20 +61,7 @@ export function readConstraints(table: string, rows: readonly Row[]): Constraint
       const [column, parent, parentColumn, onUpdate, onDelete] = fields
       return { table: name!.toLowerCase(), column, parent, parentColumn, onUpdate, onDelete }
     })
-  return { triggers: readTriggers(rows).get(table.toLowerCase()) ?? [], uniqueKeys, cascades }
-}
-
-/** Returns the triggers by table name. */
-export function readTriggers(rows: readonly Row[]): Map<string, Trigger[]> {
-  const triggers = new Map<string, Trigger[]>()
-  for (const [kind, name, detail] of rows) {
-    if (kind !== 'trigger') continue
-    const [table, text] = [name!.toLowerCase(), detail!.toLowerCase()]
-    const colon = text.indexOf(':')
-    const trigger = { events: text.slice(0, colon), source: codeOf(text.slice(colon + 1)) }
-    triggers.set(table, [...(triggers.get(table) ?? []), trigger])
-  }
-  return triggers
+  return { hasTriggers, uniqueKeys, cascades }
 }
 
 /** Replaces comments, string literals and identifier quotes with spaces. */

@@ -2,7 +2,7 @@
  * The inputs of the planner besides the statement: the rules, catalog information and the dialect's
  * grammar.
  */
-import type { Constraints, Trigger } from './constraints.ts'
+import type { Constraints } from './constraints.ts'
 import type { Layout, Table } from './layout.ts'
 import type { TableName } from './ranges.ts'
 
@@ -26,6 +26,9 @@ export interface ColumnFacts {
   readonly storedSql: string | undefined
   /** Whether the column stores an instant that is displayed in the session's time zone. */
   readonly isZoned?: boolean
+  readonly isFloat?: boolean
+  /** Whether the column is NOT NULL. */
+  readonly isRequired?: boolean
 }
 
 export interface TableFacts extends Constraints {
@@ -40,13 +43,13 @@ export interface TableFacts extends Constraints {
    * it.
    */
   readonly keyBounds: readonly [bigint, bigint] | undefined
-  /** The number of fractional second digits that the key column stores. */
-  readonly keyDecimals: number
+  /** The key column stores only multiples of this number, which for a time is in µs. */
+  readonly keyStep: number
 }
 
 /** User-defined database objects, by lower-case name. */
 export interface Definitions {
-  /** MySQL: the database name of the first shard, which is the name that clients see. */
+  /** The database name of the first shard, which is the name that clients see. */
   readonly database: string | undefined
   readonly aggregates: ReadonlySet<string>
   readonly views?: ReadonlySet<string>
@@ -59,7 +62,7 @@ export interface Definitions {
    * source.
    */
   readonly stable: ReadonlySet<string>
-  /** Routines that use the current time or random values, regardless of how they are declared. */
+  /** Routines that use the time, random values or the order of rows, however they are declared. */
   readonly varying: ReadonlySet<string>
   /**
    * PostgreSQL: all functions except aggregates. `setReturning` lists the functions that return
@@ -72,8 +75,10 @@ export interface Definitions {
    * that access for error messages.
    */
   readonly shardedAccess: ReadonlyMap<string, string>
-  /** The triggers of the first shard, by table. */
-  readonly triggers: ReadonlyMap<string, readonly Trigger[]>
+  /** The code of views and routines. For a PostgreSQL view, only the names that it uses. */
+  readonly sources: ReadonlyMap<string, string>
+  /** PostgreSQL: the code of the trigger functions in PL/pgSQL, if their name is unambiguous. */
+  readonly triggerCode: ReadonlyMap<string, string>
 }
 
 /** A column as a server describes it. */

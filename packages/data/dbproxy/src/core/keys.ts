@@ -16,7 +16,7 @@ export interface KeyReading {
   readonly dropsOffset?: boolean
 }
 
-const usPerDay = 86_400_000_000
+export const usPerDay = 86_400_000_000
 const timePattern =
   /^(\d{4})-(\d\d)-(\d\d)(?:[ T](\d\d):(\d\d)(?::(\d\d)(?:\.(\d{1,6}))?)?)? ?(Z|[+-]\d\d(?::?\d\d)?)?$/
 
@@ -56,9 +56,13 @@ function readTime(value: string, { type, dropsOffset }: KeyReading): number | un
   if (type === 'timestamptz' ? offset === undefined : offset !== undefined && !dropsOffset) {
     return undefined
   }
+  // MySQL can store an invalid date as 0000-00-00.
+  const monthIndex = year! * 12 + month! - 1
+  const dayCount = firstDayOf(monthIndex + 1) - firstDayOf(monthIndex)
+  if (month! < 1 || month! > 12 || day! < 1 || day! > dayCount) return undefined
   const minutes = hour! * 60 + minute! - (type === 'timestamptz' ? parseOffsetMinutes(offset!) : 0)
   const us = (minutes * 60 + second!) * 1e6 + Number(fraction.padEnd(6, '0'))
-  return (firstDayOf(year! * 12 + month! - 1) + day! - 1) * usPerDay + us
+  return (firstDayOf(monthIndex) + day! - 1) * usPerDay + us
 }
 
 function parseOffsetMinutes(offset: string): number {

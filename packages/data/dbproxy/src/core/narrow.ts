@@ -1,7 +1,7 @@
 /**
  * Computes the shards of one execution from its filters and parameter values. This is the hot path.
  */
-import { readArray, readKey, type Key, type KeyReading } from './keys.ts'
+import { readArray, readInteger, readKey, usPerDay, type Key, type KeyReading } from './keys.ts'
 import type { Table } from './layout.ts'
 import type { Condition, Operand } from './outline.ts'
 import type { KeyType } from './rules.ts'
@@ -15,7 +15,7 @@ export type ReadOperand = (operand: Operand, type: KeyType) => unknown
 /** A sharded table, with the properties that determine how its shard key is read. */
 export interface KeyedTable extends KeyReading {
   readonly table: Table
-  readonly keyDecimals: number
+  readonly keyStep: number
   /** A UUID that is stored as 16 bytes. */
   readonly isBinary: boolean
   readonly keyBounds: readonly [bigint, bigint] | undefined
@@ -114,18 +114,16 @@ export function findWrittenShard(
   const { keyBounds: bounds } = keyedTable
   const size = bounds && (typeof key === 'string' ? Array.from(key).length : key)
   if (bounds !== undefined && (size! < bounds[0] || size! > bounds[1])) return 'cut'
-  return keyedTable.type.startsWith('time') && mayRoundToOtherShard(key, shard, keyedTable)
-    ? 'rounded'
-    : shard
+  return keyedTable.keyStep > 1 && mayRoundToOtherShard(key, shard, keyedTable) ? 'rounded' : shard
 }
 
-/** Whether the shard could change when the server rounds or truncates the fractional seconds. */
-function mayRoundToOtherShard(
-  key: Key,
-  shard: number,
-  { table, keyDecimals }: KeyedTable,
-): boolean {
-  const unit = 10 ** (6 - keyDecimals)
-  const [down, up] = [Math.floor, Math.round].map((round) => round(Number(key) / unit) * unit)
-  return table.shardOfNormalizedKey(down!) !== shard || table.shardOfNormalizedKey(up!) !== shard
+/** Whether the shard could change when the server rounds or truncates the value for its column. */
+function mayRoundToOtherShard(key: Key, shard: number, { table, keyStep }: KeyedTable): boolean {
+  if (typeof key === 'string') return false
+  const [value, step] = [BigInt(key), BigInt(keyStep)]
+  const rest = ((value % step) + step) % step
+  // A DATE drops the time, but MySQL first rounds it to seconds.
+  const roundsUp = keyStep === usPerDay ? step - rest <= 500_000n : rest * 2n >= step
+  const stored = roundsUp ? [value - rest, value - rest + step] : [value - rest]
+  return stored.some((one) => table.shardOfNormalizedKey(readInteger(one)!) !== shard)
 }

@@ -112,6 +112,7 @@ export interface Query {
   readonly distinct: readonly Output[] | undefined
   /** PARTITION BY of each window. */
   readonly windows: readonly (readonly Term[])[]
+  readonly orderBy: readonly Term[]
   readonly hasLimit: boolean
   readonly offset: Term | undefined
   /** The name of a feature of the query that works on one shard only, such as `UNION`. */
@@ -129,6 +130,7 @@ export const emptyQuery: Query = {
   groupBy: undefined,
   distinct: undefined,
   windows: [],
+  orderBy: [],
   hasLimit: false,
   offset: undefined,
   singleShardFeature: undefined,

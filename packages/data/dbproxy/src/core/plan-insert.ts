@@ -362,7 +362,7 @@ function unroutableKeyError(
     return refuse(
       start,
       `rounding this value of "${key}" could change its shard`,
-      'remove the fractional seconds',
+      'pass the value as the column stores it',
     )
   }
   const collationHint =

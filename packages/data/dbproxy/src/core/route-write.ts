@@ -21,7 +21,7 @@ export function keyedTableOf(table: Table, context: Context): KeyedTable {
     isBinary: table.type === 'uuid' && key?.isBinaryUuid === true,
     dropsOffset: context.grammar.name === 'postgres',
     keyBounds: facts?.keyBounds,
-    keyDecimals: facts?.keyDecimals ?? 6,
+    keyStep: facts?.keyStep ?? 1,
   }
 }
 
@@ -49,7 +49,7 @@ export function routeChange(change: Change, finder: UseFinder, context: Context)
     )
     const updates = assignments.map(({ column }) => column.column)
     const deletes = change.assignments.length === 0
-    checkSideEffects({ name: tableUse, table, inserts: false, deletes, updates }, context)
+    checkSideEffects({ name: tableUse, table, deletes, updates }, context)
     if (table === undefined) continue
     usesTime ||= !deletes && mayStoreTime(table, context)
     if (table.kind === 'everywhere') {
@@ -112,7 +112,7 @@ function mayStoreTime(table: Table, context: Context): boolean {
   const facts = context.grammar.name === 'mysql' ? context.factsOf(table) : undefined
   const usesCurrentTime = (one: ColumnFacts): boolean =>
     one.hasOnUpdateTime || hasTimeDefault(context, one)
-  return facts !== undefined && (facts.triggers.length > 0 || facts.columns.some(usesCurrentTime))
+  return facts !== undefined && (facts.hasTriggers || facts.columns.some(usesCurrentTime))
 }
 
 /**
@@ -197,7 +197,7 @@ export function routeInsert(insert: Insert, finder: UseFinder, context: Context)
   finder.analyze(insert.rest)
   finder.uses.push({ name, start, table, filters: [], follows: [] })
   const updates = insert.assignments.map(({ column }) => column.column)
-  const effect = { name: insert.table, table, inserts: true, deletes: insert.replaces, updates }
+  const effect = { name: insert.table, table, deletes: insert.replaces, updates }
   checkSideEffects(effect, context)
   const columnFacts = (table && context.factsOf(table)?.columns) ?? []
   if (table === undefined || (table.kind === 'single' && Object.keys(table.ids).length === 0)) {

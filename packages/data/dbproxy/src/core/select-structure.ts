@@ -29,6 +29,8 @@ export interface Reference extends Range {
   readonly conjuncts: readonly Conjunct[]
   /** MySQL: the index hints after the table name. */
   readonly indexHints?: Range | undefined
+  /** MySQL: the outputs of the enclosing query that may be its columns, and have no alias. */
+  readonly plainOutputs?: readonly ColumnUse[]
   /** PostgreSQL: the word TABLE of `TABLE orders`. */
   readonly command?: Range | undefined
   /**

@@ -1,13 +1,12 @@
 /**
- * Refuses writes whose effects would differ from shard to shard because of functions, defaults,
- * triggers or foreign keys, regardless of the written values.
+ * Refuses writes whose effects would differ from shard to shard because of functions, defaults
+ * or foreign keys, regardless of the written values.
  */
 import { refuse } from '../errors.ts'
-import { callsInCode, codeOf, type Cascade, type Trigger } from './constraints.ts'
-import { isVolatile, tableOf, type ColumnFacts, type Context } from './context.ts'
+import { callsInCode, codeOf, type Cascade } from './constraints.ts'
+import { isVolatile, type ColumnFacts, type Context } from './context.ts'
 import type { Layout, Table } from './layout.ts'
 import type { Outline } from './outline.ts'
-import { isOnFirstShardOnly } from './plan-schema.ts'
 import type { TableName } from './ranges.ts'
 import type { Use } from './uses.ts'
 
@@ -88,34 +87,16 @@ export interface Effect {
   readonly name: Pick<TableName, 'name' | 'start'>
   /** Undefined for a table without a rule. */
   readonly table: Table | undefined
-  readonly inserts: boolean
   readonly deletes: boolean
   /** The columns that the statement sets in existing rows. */
   readonly updates: readonly string[]
 }
 
-/**
- * Refuses triggers and foreign key actions that would be wrong with sharding: they see only one
- * shard, and cannot move a row.
- */
+/** Refuses foreign key actions that would have to move a row. */
 export function checkSideEffects(effect: Effect, context: Context): void {
   if (context.shardNames.length === 1) return
-  const { name, table, inserts, deletes, updates } = effect
+  const { name, table } = effect
   const facts = table && context.factsOf(table)
-  const triggers = table ? facts?.triggers : context.definitions.triggers.get(name.name)
-  const events = { insert: inserts, delete: deletes, update: updates.length > 0 }
-  for (const trigger of triggers ?? []) {
-    const fires = Object.entries(events).some(
-      ([one, occurs]) => occurs && trigger.events.includes(one),
-    )
-    const problem = fires ? findTriggerProblem(trigger, table, context) : undefined
-    if (problem === undefined) continue
-    throw refuse(
-      name.start,
-      `a trigger of "${name.name}" ${problem}`,
-      'move this logic into the application',
-    )
-  }
   const cascade = findKeyCascade(effect, facts?.cascades ?? [], context)
   if (cascade === undefined) return
   throw refuse(
@@ -123,44 +104,6 @@ export function checkSideEffects(effect: Effect, context: Context): void {
     `a foreign key would change "${cascade.table}.${cascade.column}" and leave those rows on their old shard`,
     'remove the column from SET, or delete and insert those rows in one transaction',
   )
-}
-
-function findTriggerProblem(
-  { source }: Trigger,
-  table: Table | undefined,
-  context: Context,
-): string | undefined {
-  const assignmentPattern =
-    /(?:(?:;|,|\b(?:set|begin|then|else|loop))\s*new\s*\.\s*(\w+)\s*:?=|\binto\s+new\s*\.\s*(\w+))/g
-  const key = table?.key?.toLowerCase()
-  if (key !== undefined && [...source.matchAll(assignmentPattern)].some((one) => one.includes(key)))
-    return `sets "${table!.key}" after the shard of the row has been chosen`
-  const tablePattern =
-    /\b(delete\s+from|from|join|into|update)\s+(?:only\s+)?(?:\w+\s*\.\s*)?(\w+)/g
-  for (const [, verb, name] of source.matchAll(tablePattern)) {
-    const otherTable = tableOf(context, { name: name!, schema: undefined, start: 0 })
-    if (otherTable === undefined || otherTable.distribution === table?.distribution) continue
-    const isRead = verb === 'from' || verb === 'join'
-    if (
-      (otherTable.kind === 'everywhere' && isRead) ||
-      (isOnFirstShardOnly(otherTable) && isOnFirstShardOnly(table))
-    )
-      continue
-    return `uses "${otherTable.name}", but would see its rows on one shard only`
-  }
-  const calls = callsInCode(source)
-  const shardedCall = calls.find((name) => context.definitions.shardedAccess.has(name))
-  if (shardedCall !== undefined) return `calls ${shardedCall}(), which would see one shard only`
-  if (table?.kind !== 'everywhere') return undefined
-  // MySQL's triggers use the time that the engine sets, but PostgreSQL's triggers use the time of
-  // their own shard.
-  const isPostgres = context.grammar.name === 'postgres'
-  const call = calls.find(
-    (name) =>
-      name !== 'pg_notify' &&
-      (differsByShard(context, name) || (isPostgres && isTimeFunction(context, name))),
-  )
-  return call && `calls ${call}(), which could make the copies of the table differ`
 }
 
 /**

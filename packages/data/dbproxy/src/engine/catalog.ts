@@ -5,16 +5,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Clock } from '@settee/kit/internal'
-import {
-  callsInCode,
-  codeOf,
-  readConstraints,
-  readTriggers,
-  type Constraints,
-} from '../core/constraints.ts'
+import { callsInCode, codeOf, readConstraints, type Constraints } from '../core/constraints.ts'
 import type { Definitions, TableFacts } from '../core/context.ts'
 import type { CompiledRules, Table } from '../core/layout.ts'
-import { isOnFirstShardOnly, wordsIn } from '../core/plan-schema.ts'
+import type { LogicByTable } from '../core/logic.ts'
+import { findShardedAccess } from '../core/sharded-access.ts'
 import { findStable } from '../core/stable-functions.ts'
 import { dbproxyError } from '../errors.ts'
 import type { Dialect } from './dialect.ts'
@@ -37,7 +32,8 @@ export const noDefinitions: Definitions = {
   setReturning: new Set(),
   varying: new Set(),
   shardedAccess: new Map(),
-  triggers: new Map(),
+  sources: new Map(),
+  triggerCode: new Map(),
 }
 
 export class Catalog {
@@ -49,6 +45,8 @@ export class Catalog {
   readonly #shards: readonly Shard[]
   readonly #clock: Clock
   #factsByTable = new Map<Table, TableFacts>()
+  /** By the list of shards that were asked. */
+  #logic = new Map<string, Promise<LogicByTable>>()
   #loading: Promise<void> | undefined
   #refreshAt = Infinity
 
@@ -91,6 +89,20 @@ export class Catalog {
     if (table.key !== undefined) await this.#checkRowPlacement(table)
     facts.set(table, result)
     return result
+  }
+
+  /** Returns the triggers, policies and similar logic of the first of these shards that responds. */
+  loadLogic(shards: readonly number[]): Promise<LogicByTable> {
+    const [cache, key] = [this.#logic, shards.join()]
+    if (!cache.has(key)) {
+      cache.set(key, this.#readLogic(shards))
+      cache.get(key)!.catch(() => cache.delete(key))
+    }
+    return cache.get(key)!
+  }
+
+  #readLogic(shards: readonly number[]): Promise<LogicByTable> {
+    return this.#dialect.readLogic(async (sql) => (await this.#queryAny(shards, sql)).rows)
   }
 
   /**
@@ -158,6 +170,7 @@ export class Catalog {
   forget(): void {
     this.version++
     this.#factsByTable = new Map()
+    this.#logic = new Map()
     this.#loading = undefined
     this.#refreshAt = Infinity
   }
@@ -176,6 +189,7 @@ export class Catalog {
   }
 
   async #refresh(facts: Map<Table, TableFacts>): Promise<void> {
+    const logic = this.#logic
     const definitions = await this.readDefinitions()
     if (facts !== this.#factsByTable) return
     this.definitions = {
@@ -186,6 +200,10 @@ export class Catalog {
       const result = await this.readTable(table).catch(() => facts.get(table))
       if (result === undefined) facts.delete(table)
       else facts.set(table, result)
+    }
+    for (const key of logic.keys()) {
+      const result = await this.#readLogic(key.split(',').map(Number)).catch(() => undefined)
+      if (result !== undefined) logic.set(key, Promise.resolve(result))
     }
     this.version++
   }
@@ -214,9 +232,18 @@ export class Catalog {
       rows.flatMap((row) => (row[0] === kind ? row[1]! : []))
     const isVarying = ([kind, , source]: Rows[number]): boolean =>
       kind === 'routine' &&
-      callsInCode(codeOf(source!)).some((one) => this.#dialect.volatile.test(one))
+      (/\b(?:limit|fetch\s+first|distinct\s+on|\w+_agg)\b/i.test(codeOf(source!)) ||
+        callsInCode(codeOf(source!)).some((one) => this.#dialect.volatile.test(one)))
     const setOf = (kind: string): Set<string> =>
       new Set(namesOf(kind).map((name) => name.toLowerCase()))
+    const sourcesOf = (kinds: RegExp): Map<string, string> => {
+      const sources = new Map<string, string>()
+      for (const [, name, source] of rows.filter(([kind]) => kinds.test(kind!))) {
+        const key = name!.toLowerCase()
+        sources.set(key, `${sources.get(key) ?? ''}\n${source ?? ''}`)
+      }
+      return sources
+    }
     return {
       database: response.index === 0 ? namesOf('database')[0] : undefined,
       aggregates: setOf('aggregate'),
@@ -231,47 +258,10 @@ export class Catalog {
         this.#rules,
       ),
       varying: new Set(rows.filter(isVarying).map(([, name]) => name!.toLowerCase())),
-      triggers: readTriggers(rows),
+      sources: sourcesOf(/^(?:view|routine|immutable|volatile|aggregate)$/),
+      triggerCode: sourcesOf(/^trigger$/),
     }
   }
-}
-
-/**
- * Finds the views and routines that use sharded tables. It only compares words, so it may also
- * report objects that do not use such a table.
- */
-function findShardedAccess(rows: Rows, { to, from }: CompiledRules): Map<string, string> {
-  const distributedTables = [...to, ...(from ?? [])].filter(
-    ([, table]) => !isOnFirstShardOnly(table),
-  )
-  const shardedAccess = new Map<string, string>()
-  const sources = rows.map(([kind, name, source]) => ({
-    name: name!.toLowerCase(),
-    // The source is empty if the database user lacks the privilege to see it.
-    isUnseen: kind !== 'database' && kind !== 'aggregate' && (source ?? '') === '',
-    isDynamic: /\bexecute\b(?!\s+(?:function|procedure|on)\b)/i.test(codeOf(source ?? '')),
-    words: new Set([...wordsIn(source ?? '')].map((word) => word.name)),
-  }))
-  for (let count = -1; count < shardedAccess.size;) {
-    count = shardedAccess.size
-    for (const { name, words, isUnseen: isSourceHidden, isDynamic } of sources) {
-      if (shardedAccess.has(name) || to.has(name) || distributedTables.length === 0) continue
-      const writes = ['insert', 'update', 'delete', 'replace', 'merge', 'truncate'].some((word) =>
-        words.has(word),
-      )
-      const table = distributedTables.find(
-        ([one, { kind }]) => words.has(one) && (writes || kind !== 'everywhere'),
-      )
-      const result =
-        (table && `"${table[0]}"`) ??
-        (words.has('set_config') ? 'set_config' : undefined) ??
-        (isDynamic ? 'dynamic SQL' : undefined) ??
-        [...shardedAccess].find(([other]) => words.has(other))?.[1]
-      if (result !== undefined || isSourceHidden)
-        shardedAccess.set(name, result ?? 'tables that this database user cannot see')
-    }
-  }
-  return shardedAccess
 }
 
 function factsOf(table: Table, rows: Rows): Omit<TableFacts, keyof Constraints> {
@@ -287,7 +277,7 @@ function factsOf(table: Table, rows: Rows): Omit<TableFacts, keyof Constraints> 
   }
   for (const column of Object.keys(table.ids)) findColumn(column)
   const key = table.key === undefined ? [] : findColumn(table.key)
-  const [, type, decimals, hasLooseCollation] = key
+  const [, type, step, hasLooseCollation] = key
   const [low, high] = key.slice(8, 10).map((bound) => (bound === null ? undefined : BigInt(bound)))
   if (type !== undefined && type !== table.type && !(type === 'text' && table.type === 'uuid')) {
     const message = `"${table.name}.${table.key}" has the type ${type}, but its rule declares ${table.type}`
@@ -298,7 +288,7 @@ function factsOf(table: Table, rows: Rows): Omit<TableFacts, keyof Constraints> 
     hasLooseKeyCollation: hasLooseCollation === '1',
     isOrderKnown: rows[0]![7] === '1',
     keyBounds: low === undefined || high === undefined ? undefined : [low, high],
-    keyDecimals: Number(decimals ?? 6),
+    keyStep: Number(step ?? 1),
     columns: rows.map((row) => ({
       name: row[0]!.toLowerCase(),
       isAutoIncrement: row[4] === '1',
@@ -308,6 +298,8 @@ function factsOf(table: Table, rows: Rows): Omit<TableFacts, keyof Constraints> 
       maxValue: row[1] === 'integer' && row[9] !== null ? BigInt(row[9]!) : undefined,
       hasOnUpdateTime: row[6] === '1',
       storedSql: row[11] ?? undefined,
+      isFloat: /^(?:float|double)/.test(row[1]!),
+      isRequired: row[12] === '1',
       isZoned: row[1] === 'timestamptz',
     })),
   }

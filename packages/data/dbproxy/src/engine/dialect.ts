@@ -1,9 +1,11 @@
 /** The interface that hides the differences between PostgreSQL and MySQL from the engine. */
 import type { Piece, Sql } from '../core/compose.ts'
 import type { ColumnType, Grammar } from '../core/context.ts'
+import type { LogicByTable } from '../core/logic.ts'
 import type { Outline } from '../core/outline.ts'
 import type { TableName } from '../core/ranges.ts'
 import type { GeneralPlan } from '../core/select-plans.ts'
+import type { RunSql } from './components.ts'
 import type { Cell } from './ports.ts'
 
 /** A value as read through the columns of {@link Grammar.expose}. */
@@ -52,16 +54,18 @@ export interface Dialect extends Grammar {
   readonly mode: { readonly sql: string; readonly matters: RegExp } | undefined
   /**
    * A query for the user-defined objects. Each row has a kind (such as `view`, `routine`,
-   * `immutable`, `set`, `volatile`, `aggregate`, `database` or `trigger`), a name and a source.
+   * `immutable`, `set`, `volatile`, `aggregate`, `operator` or `database`), a name and a source.
    */
   readonly definitionsSql: string
   /**
-   * Returns one row per column: name, key type, fractional digits, loose collation (1 or 0),
+   * Returns one row per column: name, key type, the step between stored keys, loose collation (1 or 0),
    * auto-increment (1 or 0), default, ON UPDATE time (1 or 0), column order known (1 or 0), lower
-   * bound (MySQL only), upper bound, BINARY(16) (1 or 0), and the SQL that rounds or truncates `%s`
-   * as the column would.
+   * bound (MySQL only), upper bound, BINARY(16) (1 or 0), the SQL that rounds or truncates `%s`
+   * as the column would, and NOT NULL (1 or 0).
    */
   columnsSql(table: string): string
+  /** Reads the triggers, policies and similar logic of one shard. */
+  readLogic(run: RunSql): Promise<LogicByTable>
   /** A query that returns the rows for `readConstraints`. */
   constraintsSql(table: string): string
   /**

@@ -2,6 +2,7 @@
  * Runs a statement to which the sharding rules apply: reads the catalog, caches the route, and
  * plans.
  */
+import { afterOtherWriters, checkBroadcastChoices } from '../core/broadcast-checks.ts'
 import { compose, replace, type Sql } from '../core/compose.ts'
 import { tableOf, type Context, type TableFacts } from '../core/context.ts'
 import type { Execution } from '../core/execution.ts'
@@ -11,10 +12,12 @@ import type { ReadOperand } from '../core/narrow.ts'
 import type { Outline } from '../core/outline.ts'
 import { checkViewsAndRoutines, isOnFirstShardOnly } from '../core/plan-schema.ts'
 import { planStatement, type Plan } from '../core/plan.ts'
-import { findShard, routeStatement } from '../core/routing.ts'
+import { anyShard, findShard, routeStatement } from '../core/routing.ts'
+import type { Routing } from '../core/statement-routing.ts'
 import type { WritePlan } from '../core/write-plan.ts'
 import { refuse } from '../errors.ts'
 import { hasOtherTime, withTransactionTime } from './transaction-time.ts'
+import { checkLogic } from './check-logic.ts'
 import { expandViews } from './expand-views.ts'
 import { findInsertSelectRefusal, selectIntoValues } from './insert-select.ts'
 import { runQuery } from './links.ts'
@@ -22,6 +25,7 @@ import type { Side } from './components.ts'
 import { runPlan, write, type RunContext } from './run-plan.ts'
 import { changeSchema } from './run-schema.ts'
 import { withGeneratedIds } from './sequence-calls.ts'
+import { callsDatabase, withDatabaseName } from './session-values.ts'
 import type { AnyCall, AnyOutcome, SessionContext } from './session-context.ts'
 import { readOperand, type Traits } from './route-cache.ts'
 
@@ -35,14 +39,13 @@ export async function runWithRules(
   const { engine, frontend } = session
   const isMoving = outline.tables.some(({ name }) => engine.rules.moving.includes(name))
   const side = isMoving ? await session.side() : 'to'
-  const { context, isCacheable } = await loadContext(session, outline, side)
+  const { context, isCacheable } = await loadContext(session, outline, call, side)
   const unqualifiedCall = withoutDatabase(outline, call, context)
   if (unqualifiedCall !== undefined) return runAgain(session, unqualifiedCall, undefined)
   if (outline.body.kind === 'schema') return changeSchema(session, outline.body, outline, call)
-  const expandedSql = await expandViews(session, outline, call, context)
+  const expandedSql = await expand(session, outline, call, context)
   if (expandedSql !== undefined)
     return runAgain(session, { ...expandedSql, form: call.form }, undefined)
-  checkViewsAndRoutines(outline, context)
   const read: ReadOperand = (operand, type) => readOperand(operand, type, call.values, frontend)
   const execution = { sql: call, outline, context, read }
   const rewritten =
@@ -51,6 +54,7 @@ export async function runWithRules(
   if (rewritten !== undefined)
     return runAgain(session, { ...rewritten, form: call.form }, undefined)
   const routing = routeStatement(outline, context, () => false)
+  if (routing.isBroadcast) checkBroadcastChoices(outline, call.text, context)
   const isStateful =
     outline.variables !== 'none' ||
     outline.calls.some(({ name }) => engine.dialect.stateful.test(name))
@@ -66,10 +70,17 @@ export async function runWithRules(
       : undefined
   if (sqlWithTime !== undefined)
     return runAgain(session, { ...sqlWithTime, form: call.form }, undefined)
-  const plan: Plan = shard === undefined ? planStatement(execution) : { kind: 'one', shard }
+  const plan: Plan = shard === undefined ? planAcross(execution, routing) : { kind: 'one', shard }
   const runContext = { traits, call, originalCall }
   if (!isStateful) return runPlan(session, plan, runContext)
   return runStateful(session, plan, { outline, context }, runContext)
+}
+
+function planAcross(execution: Execution, { isBroadcast }: Routing): Plan {
+  const plan = planStatement(execution)
+  return isBroadcast
+    ? afterOtherWriters(plan as WritePlan, execution.outline, execution.context)
+    : plan
 }
 
 /**
@@ -115,6 +126,23 @@ function usesOtherShards({ tables }: Outline, context: Context): boolean {
   return tables.some((name) => !isOnFirstShardOnly(tableOf(context, name)))
 }
 
+/** Replaces views, or the name of the database. Returns undefined if neither is needed. */
+async function expand(
+  session: SessionContext,
+  outline: Outline,
+  call: AnyCall,
+  context: Context,
+): Promise<Sql | undefined> {
+  const expandedSql = await expandViews(session, outline, call, context)
+  if (expandedSql !== undefined) return expandedSql
+  checkViewsAndRoutines(outline, context)
+  if (!callsDatabase(outline, context)) return undefined
+  const isElsewhere = outline.tables.length === 0 && session.preferredShard !== 0
+  return isElsewhere || usesOtherShards(outline, context)
+    ? withDatabaseName(outline, call, context)
+    : undefined
+}
+
 /**
  * MySQL: removes database prefixes, because each shard's database has its own name. Undefined if
  * there are none.
@@ -138,6 +166,7 @@ function withoutDatabase(outline: Outline, call: AnyCall, context: Context): Any
 async function loadContext(
   session: SessionContext,
   outline: Outline,
+  { text }: AnyCall,
   side: Side,
 ): Promise<{ context: Context; isCacheable: boolean }> {
   const { engine, transaction } = session
@@ -155,9 +184,14 @@ async function loadContext(
       : catalog.loadTable(table)
     facts.set(table, await pendingFacts)
   }
+  const context: Context = { ...base, factsOf: (table) => facts.get(table) }
+  await checkLogic(session, text, outline, context)
   const isCacheable =
-    !hasOwnSchema && version === catalog.version && ![...facts.values()].includes(undefined)
-  return { context: { ...base, factsOf: (table) => facts.get(table) }, isCacheable }
+    !hasOwnSchema &&
+    version === catalog.version &&
+    ![...facts.values()].includes(undefined) &&
+    !callsDatabase(outline, context)
+  return { context, isCacheable }
 }
 
 function traitsOf(
@@ -195,19 +229,43 @@ async function runStateful(
     checkRunsOnFirst(plan, hasVariables ? undefined : call)
   }
   session.hasOwnVariables ||= hasVariables
-  const shard = plan.kind === 'one' ? Math.max(plan.shard, 0) : undefined
-  if (calls.some(({ name }) => name === 'last_insert_id')) {
+  const shard = plan.kind === 'one' ? shardOfState(session, plan.shard, outline) : undefined
+  const usesLastId = calls.some(({ name }) => name === 'last_insert_id')
+  if (usesLastId) {
     for (const one of shard === undefined ? session.engine.shards.keys() : [shard])
       await session.syncLastInsertId(one)
-    session.lastInsert = shard ?? session.lastInsert
+    session.lastInsert = shard ?? (plan.kind === 'general' ? plan.host : session.lastInsert)
   }
   const outcome = await runPlan(
     session,
     shard === undefined ? plan : { kind: 'one', shard },
     runContext,
   )
+  if (usesLastId) recordAssignedId(session, outline, outcome)
   if (hasVariables || /(?<!xact)_lock/.test(call?.name ?? '')) session.markIrreplaceable()
   return outcome
+}
+
+/** An UPDATE reports the value that it has given to LAST_INSERT_ID() as its insert id. */
+function recordAssignedId(session: SessionContext, { body }: Outline, outcome: AnyOutcome): void {
+  if (body.kind !== 'change' || outcome.kind !== 'read') return
+  const { insertId = '0' } = outcome.reader.summary
+  if (insertId !== '0') session.lastInsert = insertId
+}
+
+/** The first shard has the session's state, but lastval() is on the shard of the last INSERT. */
+function shardOfState(
+  { lastInsert, engine }: SessionContext,
+  shard: number,
+  { calls }: Outline,
+): number {
+  if (shard !== anyShard) return shard
+  const statefulCalls = calls.filter(({ name }) => engine.dialect.stateful.test(name))
+  const isLastval =
+    statefulCalls.length > 0 && statefulCalls.every(({ name }) => name === 'lastval')
+  return isLastval && engine.dialect.name === 'postgres' && typeof lastInsert === 'number'
+    ? lastInsert
+    : 0
 }
 
 /**

@@ -9,7 +9,7 @@ import type { ParseResult } from './dialect.ts'
 import type { EngineContext } from './engine-context.ts'
 import type { HeldLink, Links } from './links.ts'
 import type { Finding } from './options.ts'
-import type { Call, Frontend, Link, Outcome, Statement } from './ports.ts'
+import type { Call, Frontend, Link, Outcome, Reader, Statement } from './ports.ts'
 import type { Access, CachedRoute } from './route-cache.ts'
 import type { BeginOptions, Transaction } from './transaction.ts'
 
@@ -30,6 +30,7 @@ export interface SessionContext {
   readonly lastIds: Map<string, string>
   lastInsert: string | number
   lastLink: HeldLink | undefined
+  lastResult: { readonly text: string; readonly reader?: Reader<unknown> } | undefined
   verdict: Finding['verdict'] | undefined
   hasOwnVariables: boolean
   parse(text: string): Promise<ParseResult>

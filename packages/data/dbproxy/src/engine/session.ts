@@ -184,6 +184,8 @@ class SessionState implements SessionControl {
   hasSkippedLocks = false
   /** The connection that ran the last statement, if it ran on a single connection. */
   lastLink: HeldLink | undefined
+  /** MySQL: the last statement, unless it was forwarded. It has no reader if it has failed. */
+  lastResult: SessionControl['lastResult']
   /** The route of the current statement, for an audit. */
   verdict: Finding['verdict'] | undefined
   #observedStatement: ObservedStatement | undefined
@@ -221,6 +223,7 @@ class SessionState implements SessionControl {
     )
       return undefined
     this.lastLink = heldLink
+    this.lastResult = undefined
     if (this.frontend.isIntercepted === undefined || engine.statistics.callerSpan() === undefined) {
       engine.statistics.countForwarded(heldLink.shard)
     } else this.observe(text).recordShard(heldLink.shard, cachedRoute.isWrite)
@@ -396,6 +399,7 @@ class SessionState implements SessionControl {
   fail(error: unknown): void {
     const { transaction, lastLink, engine } = this
     engine.deadlocks.explain(this.links, error)
+    this.lastResult = { text: '' }
     this.endObserved(error)
     if (lastLink?.link.isClosed === true) engine.shards[lastLink.shard]!.suspect(lastLink.server)
     if (transaction === undefined) return

@@ -4,13 +4,13 @@
  *     reads and writes   run-rows.ts ─► run-plan.ts      session state   session.ts
  *     schema changes     run-schema.ts                   anything else   the first shard
  */
-import { isSetteeError, messageOf } from '@settee/kit/internal'
+import { assert, isSetteeError, messageOf } from '@settee/kit/internal'
 import { digestOf } from '@settee/sql/internal/text'
 import type { Outline, TableList } from '../core/outline.ts'
 import { findDistributedName, unanalyzableError, wordsIn } from '../core/plan-schema.ts'
 import type { Named } from '../core/ranges.ts'
 import { checkTableCount } from '../core/statement-limits.ts'
-import { refuse } from '../errors.ts'
+import { checkLogic } from './check-logic.ts'
 import { hasOtherTime } from './transaction-time.ts'
 import { namesXid, runJoin } from './join.ts'
 import { readAll, runQuery } from './links.ts'
@@ -22,9 +22,17 @@ import { runWithRules } from './run-rows.ts'
 import { runSetting } from './run-setting.ts'
 import { runTableList, showTables, unlockTables } from './run-tables.ts'
 import { runBlock } from './run-schema.ts'
+import { isCountCall, withCounts } from './session-values.ts'
 import type { AnyCall, AnyOutcome, SessionControl } from './session-context.ts'
 
 export async function runStatement(session: SessionControl, call: AnyCall): Promise<AnyOutcome> {
+  const outcome = await runObserved(session, call)
+  const isKept = outcome.kind === 'read' && session.engine.dialect.name === 'mysql'
+  session.lastResult = isKept ? { text: call.text, reader: outcome.reader } : undefined
+  return outcome
+}
+
+async function runObserved(session: SessionControl, call: AnyCall): Promise<AnyOutcome> {
   const { onStatement, dialect } = session.engine
   if (session.transaction?.joined?.mode === 'at') return runUnderAt(session, call)
   if (onStatement === undefined) return run(session, call)
@@ -96,32 +104,39 @@ async function run(session: SessionControl, call: AnyCall): Promise<AnyOutcome> 
   session.checkUsable()
   await session.loadDefinitions()
   if (parsed.kind === 'unreadable') return runUnanalyzed(session, call, parsed.error)
-  return routeToLastLink(session, parsed.outline) ?? dispatch(session, parsed.outline, call)
+  return (
+    routeByLastStatement(session, parsed.outline, call) ?? dispatch(session, parsed.outline, call)
+  )
 }
 
-/**
- * Routes a statement that reports on the previous statement, such as SHOW WARNINGS, to the
- * connection that ran the previous statement.
- */
-function routeToLastLink(
-  { lastLink, engine }: SessionControl,
+/** Handles a statement that reports on the previous statement, such as SHOW WARNINGS. */
+function routeByLastStatement(
+  session: SessionControl,
   outline: Outline,
-): AnyOutcome | undefined {
-  const rowCountCall = outline.calls.find(
-    ({ name }) => name === 'row_count' || name === 'found_rows',
-  )
-  if (outline.body.kind !== 'last' && rowCountCall === undefined) return undefined
-  if (
-    lastLink !== undefined &&
-    outline.tables.length === 0 &&
-    outline.variables === 'none' &&
-    outline.body.kind !== 'setting'
-  )
-    return { kind: 'pass', link: lastLink.link }
-  if (rowCountCall === undefined || engine.shards.length === 1) return undefined
-  const reason =
-    'this function reports on the previous statement, which may have run on other shards'
-  throw refuse(rowCountCall.start, reason, "read the row count from that statement's result")
+  call: AnyCall,
+): AnyOutcome | Promise<AnyOutcome> | undefined {
+  const { lastLink, engine, usesOtherDatabase } = session
+  if (outline.body.kind === 'last') return lastLink && { kind: 'pass', link: lastLink.link }
+  const usesCounts = engine.dialect.name === 'mysql' && outline.calls.some(isCountCall)
+  return usesCounts && !usesOtherDatabase ? runWithCounts(session, outline, call) : undefined
+}
+
+/** MySQL: runs a statement that calls ROW_COUNT() or FOUND_ROWS(), with their values in its text. */
+async function runWithCounts(
+  session: SessionControl,
+  outline: Outline,
+  originalCall: AnyCall,
+): Promise<AnyOutcome> {
+  const call = await withCounts(session, outline, originalCall)
+  const parsed = await session.parse(call.text)
+  assert(parsed.kind === 'one', 'a number can replace any call')
+  if (/^(?:select|insert|change)$/.test(outline.body.kind))
+    return runWithRules(session, parsed.outline, call, undefined)
+  const outcome = await dispatch(session, parsed.outline, call)
+  if (outcome.kind !== 'pass') return outcome
+  const reader = await outcome.link.open(call, { form: call.form, hiddenCount: 0 })
+  const rows = await readAll(reader, Infinity)
+  return { kind: 'read', reader: completedReader(reader.summary, reader.head, rows) }
 }
 
 async function dispatch(
@@ -137,6 +152,7 @@ async function dispatch(
     return pendingOutcome ?? runUnanalyzed(session, call)
   }
   if (body.kind === 'tables') {
+    await checkLogic(session, call.text, undefined, session.contextOf('to'))
     return (
       (await runTableList(session, body, outline, call)) ?? runOnFirstShard(session, body, call)
     )
@@ -224,6 +240,7 @@ async function runUnanalyzed(
       parseError && `a statement that is not understood (${messageOf(parseError)})`,
     )
   }
+  if (!isOutsideRules) await checkLogic(session, call.text, undefined, session.contextOf('to'))
   if (isMysql && /^\s*LOCK\s/i.test(call.text)) await session.end(true)
   const outcome = await forward(session, 0, { ...writeTraits, mayAutoIncrement: isMysql }, call)
   // The statement may leave any state in its connection.

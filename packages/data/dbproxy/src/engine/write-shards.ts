@@ -127,6 +127,7 @@ function addSummaries(total: Summary, addend: Summary): Summary {
   const haveBothInfo = Boolean(total.info) && Boolean(addend.info)
   return {
     ...total,
+    ...((total.insertId ?? '0') === '0' && addend.insertId && { insertId: addend.insertId }),
     count: total.count === undefined ? undefined : total.count + (addend.count ?? 0),
     warningCount: (total.warningCount ?? 0) + (addend.warningCount ?? 0),
     info: haveBothInfo ? info! : '',

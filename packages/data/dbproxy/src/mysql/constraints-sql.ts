@@ -3,8 +3,8 @@
 /** The catalog's tables have several collations, which a UNION would refuse to mix. */
 const asUtf8 = (text: string): string => `CONVERT(${text} USING utf8mb4) COLLATE utf8mb4_bin`
 
-export const triggersSql = `
-  SELECT 'trigger', ${asUtf8('EVENT_OBJECT_TABLE')}, ${asUtf8("CONCAT(EVENT_MANIPULATION, ':', COALESCE(ACTION_STATEMENT, ''))")}
+const triggersSql = `
+  SELECT 'trigger', ${asUtf8('EVENT_OBJECT_TABLE')}, ${asUtf8("''")}
   FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = DATABASE() AND TRIGGER_NAME NOT LIKE 'settee_move_%'`
 
 const cascade =

@@ -3,7 +3,8 @@ import { hasFixedDecimals, maxWeighedBytes } from '../core/fast-path-support.ts'
 import { ambiguousTimeMarker } from '../core/local-time.ts'
 import type { Comparable, Dialect, ExposedValue } from '../engine/dialect.ts'
 import { refuse } from '../errors.ts'
-import { constraintsSql, triggersSql } from './constraints-sql.ts'
+import { constraintsSql } from './constraints-sql.ts'
+import { readMysqlLogic } from './logic-sql.ts'
 import { parseMysqlText } from './outline.ts'
 import { transferMysql } from './transfer.ts'
 
@@ -29,6 +30,9 @@ const volatile =
 
 /** SQL for the largest unsigned value of a column's integer type, or NULL for other types. */
 const maxUnsignedSql = `(~0 >> ELT(FIELD(DATA_TYPE, 'tinyint', 'smallint', 'mediumint', 'int', 'bigint'), 56, 48, 40, 32, 0))`
+
+/** SQL for the digits of the largest integer that a DECIMAL column stores. */
+const ninesSql = "REPEAT('9', NUMERIC_PRECISION - NUMERIC_SCALE)"
 
 /** A hex literal, which does not depend on NO_BACKSLASH_ESCAPES. */
 function literal(text: string): string {
@@ -91,16 +95,17 @@ export const mysqlDialect: Dialect = {
     SELECT 'volatile', ROUTINE_NAME, ROUTINE_DEFINITION FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = DATABASE()
     UNION ALL SELECT 'scalar', ROUTINE_NAME, '' FROM information_schema.ROUTINES
       WHERE ROUTINE_SCHEMA = DATABASE() AND ROUTINE_TYPE = 'FUNCTION' AND IS_DETERMINISTIC = 'YES'
-    UNION ALL SELECT 'relations', '', TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE()
-    UNION ALL ${triggersSql}`,
+    UNION ALL SELECT 'relations', '', TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE()`,
+  readLogic: readMysqlLogic,
   columnsSql: (table) => `
     SELECT COLUMN_NAME, CASE WHEN DATA_TYPE REGEXP '^(tiny|small|medium|big)?int$|^decimal$' THEN 'integer'
         WHEN DATA_TYPE IN ('date', 'datetime') THEN 'timestamp' WHEN DATA_TYPE = 'timestamp' THEN 'timestamptz'
         WHEN DATA_TYPE REGEXP 'char|text|enum|binary' THEN 'text' ELSE DATA_TYPE END,
-      COALESCE(DATETIME_PRECISION, 6), COALESCE(COLLATION_NAME NOT LIKE '%bin', 0),
+      IF(DATA_TYPE = 'date', 86400e6, POW(10, 6 - DATETIME_PRECISION)), COALESCE(COLLATION_NAME NOT LIKE '%bin', 0),
       EXTRA LIKE '%auto_increment%' OR COALESCE(COLUMN_DEFAULT LIKE '%nextval(%', 0), CAST(COLUMN_DEFAULT AS CHAR), EXTRA LIKE '%on update%', 1,
-      IF(COLUMN_TYPE LIKE '%int%' AND COLUMN_TYPE NOT LIKE '%unsigned%' AND NUMERIC_SCALE = 0, -1 - CAST(${maxUnsignedSql} >> 1 AS SIGNED), 0),
-      COALESCE(CHARACTER_MAXIMUM_LENGTH * IF(COLUMN_TYPE LIKE '%binary(16)' OR DATA_TYPE = 'binary', 2, 1), ${maxUnsignedSql} >> (COLUMN_TYPE NOT LIKE '%unsigned%')),
+      IF(COLUMN_TYPE LIKE '%int%' AND COLUMN_TYPE NOT LIKE '%unsigned%' AND NUMERIC_SCALE = 0, -1 - CAST(${maxUnsignedSql} >> 1 AS SIGNED),
+        IF(DATA_TYPE = 'decimal' AND COLUMN_TYPE NOT LIKE '%unsigned%', CONCAT('-0', ${ninesSql}), 0)),
+      COALESCE(IF(DATA_TYPE = 'decimal', CONCAT('0', ${ninesSql}), NULL), CHARACTER_MAXIMUM_LENGTH * IF(COLUMN_TYPE LIKE '%binary(16)' OR DATA_TYPE = 'binary', 2, 1), ${maxUnsignedSql} >> (COLUMN_TYPE NOT LIKE '%unsigned%')),
       COLUMN_TYPE LIKE '%binary(16)',
       CASE WHEN DATA_TYPE REGEXP '^(tiny|small|medium|big)?int$' THEN 'CAST(%s AS DECIMAL(65))'
         WHEN DATA_TYPE = 'decimal' THEN CONCAT('CAST(%s AS DECIMAL(', NUMERIC_PRECISION, ', ', NUMERIC_SCALE, '))')
@@ -109,7 +114,8 @@ export const mysqlDialect: Dialect = {
         WHEN DATA_TYPE = 'time' THEN CONCAT('CAST(%s AS TIME(', DATETIME_PRECISION, '))')
         WHEN DATA_TYPE IN ('datetime', 'timestamp') THEN CONCAT('CAST(%s AS DATETIME(', DATETIME_PRECISION, '))')
         WHEN DATA_TYPE = 'char' THEN CONCAT('RTRIM(LEFT(%s, ', CHARACTER_MAXIMUM_LENGTH, '))')
-        WHEN DATA_TYPE = 'varchar' THEN CONCAT('LEFT(%s, ', CHARACTER_MAXIMUM_LENGTH, ')') END
+        WHEN DATA_TYPE = 'varchar' THEN CONCAT('LEFT(%s, ', CHARACTER_MAXIMUM_LENGTH, ')') END,
+      IS_NULLABLE = 'NO'
     FROM information_schema.COLUMNS
     WHERE TABLE_SCHEMA = DATABASE() AND LOWER(TABLE_NAME) = BINARY ${literal(table.toLowerCase())} AND EXTRA NOT LIKE '%INVISIBLE%'
     ORDER BY ORDINAL_POSITION`,

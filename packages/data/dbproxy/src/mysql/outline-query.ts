@@ -148,6 +148,7 @@ export class QueryReader {
       start: node.start,
       with: this.with(node.with),
       subqueries: [...body.subqueries, ...this.subqueries([orderBy])],
+      orderBy: (orderBy?.items ?? []).map(({ expression }) => termOf(expression)),
       hasLimit: limit !== undefined,
       singleShardFeature: node.into === undefined ? body.singleShardFeature : 'INTO',
     }

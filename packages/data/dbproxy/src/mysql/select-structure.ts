@@ -114,6 +114,7 @@ function referencesOf(
         usesAllColumns: usesAllColumns || starredTables.has(alias.toLowerCase()),
         conjuncts,
         indexHints: node.indexHints,
+        plainOutputs: plainOutputsOf(block).filter(({ table = alias }) => table === alias),
       },
     ]
   }
@@ -123,6 +124,16 @@ function referencesOf(
   )
   const where = conjunctsOf(block.where?.condition)
   return (block.from?.items ?? []).flatMap((item) => collect(item, where, hasStar))
+}
+
+function plainOutputsOf(block: Ast.SelectBlock | Ast.TableBlock): ColumnUse[] {
+  return (block.kind === 'table' ? [] : block.items).flatMap(
+    ({ expression, alias, start, end }) => {
+      const node = expression.kind === 'star' ? expression : withoutParentheses(expression)
+      if (node.kind !== 'column' || alias !== undefined) return []
+      return { start, end, table: node.table?.name, name: node.column.name }
+    },
+  )
 }
 
 function conjunctsOf(condition: Ast.Expression | undefined): Conjunct[] {

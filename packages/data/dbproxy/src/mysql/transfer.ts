@@ -7,7 +7,8 @@
  */
 import { commas, compose, replace, type Piece, type Sql } from '../core/compose.ts'
 import { keepNames } from '../core/keep-names.ts'
-import { ordinalOf, unknownColumn, type Output, type Query, type Source } from '../core/outline.ts'
+import { queriesIn } from '../core/outline-walk.ts'
+import { ordinalOf, unknownColumn, type Output, type Query } from '../core/outline.ts'
 import { isNeeded, sourceOf } from '../core/plan-general.ts'
 import type { Range } from '../core/ranges.ts'
 import type { GatheredTable, GeneralPlan } from '../core/select-plans.ts'
@@ -154,16 +155,6 @@ function checkNotGrouped({ outline: { body } }: GeneralPlan, name: string, start
   throw refuse(start, reason, `select ${name} + 0, or restrict the shard key to one value`)
 }
 
-/** Returns the query and all queries inside it, the innermost first. */
-function queriesIn(query: Query): Query[] {
-  const queriesOfSource = (source: Source): readonly Query[] => {
-    if ('on' in source) return [source.left, source.right].flatMap(queriesOfSource)
-    return source.kind === 'table' ? [] : source.kind === 'opaque' ? source.queries : [source.query]
-  }
-  const inner = [...query.with.map((one) => one.query), ...query.from.flatMap(queriesOfSource)]
-  return [...[...inner, ...query.subqueries].flatMap(queriesIn), query]
-}
-
 /**
  * Hex digits are unaffected by the connection's character set, and need no escaping in a literal.
  */
@@ -207,7 +198,7 @@ function statementOf(
   const editedReferences = tables
     .flatMap(({ references }) => references)
     .filter((one) => one.indexHints !== undefined || edits.some(([range]) => range === one))
-  edits.push(...keepNames(structure, editedReferences))
+  edits.push(...keepNames(structure, editedReferences), ...keepSpellings(plan, tables))
   const start = structure.withStart ?? 0
   const list =
     structure.withStart === undefined
@@ -220,6 +211,27 @@ function statementOf(
     edits.push(hintOf(sql.text, structure.selectStart, settings))
   }
   return compose(sql, outline, replace({ start: 0, end: outline.end }, edits))
+}
+
+/**
+ * The server names a table's column as the statement spells it, but a column of a WITH query as
+ * that query spells it. So an output that is spelled differently gets an alias.
+ */
+function keepSpellings(
+  { context }: GeneralPlan,
+  tables: readonly DescribedTable[],
+): [Range, Piece][] {
+  const outputs = tables.flatMap(({ references, columns }) =>
+    references
+      .flatMap(({ plainOutputs = [] }) => plainOutputs)
+      .filter(({ name }) =>
+        columns.some((one) => one.name !== name && one.name.toLowerCase() === name.toLowerCase()),
+      ),
+  )
+  return Array.from(new Map(outputs.map(({ end, name }) => [end, name])), ([end, name]) => [
+    { start: end, end },
+    ` AS ${context.grammar.quote(name)} `,
+  ])
 }
 
 function queryOf(

@@ -3,20 +3,13 @@
  * table lock.
  */
 
-/** The bits of `tgtype` are those of the server's pg_trigger.h. */
-export const triggersSql = `
-  SELECT 'trigger', relname, concat_ws(' ', CASE WHEN tgtype & 4 > 0 THEN 'insert' END,
-      CASE WHEN tgtype & 8 > 0 THEN 'delete' END, CASE WHEN tgtype & 16 > 0 THEN 'update' END) || ':' || prosrc
-  FROM pg_catalog.pg_trigger JOIN pg_catalog.pg_class c ON c.oid = tgrelid JOIN pg_catalog.pg_proc p ON p.oid = tgfoid
-  WHERE NOT tgisinternal AND tgenabled IN ('O', 'A') AND tgname NOT LIKE 'settee_move_%'`
-
 const actionOf = (type: string): string =>
   `CASE ${type} WHEN 'c' THEN 'cascade' WHEN 'n' THEN 'set null' WHEN 'd' THEN 'set default' ELSE 'restrict' END`
 
 /** @param table an SQL literal with the lower-case table name. */
 export function constraintsSql(table: string): string {
-  return `${triggersSql} AND lower(relname) = ${table}
-    UNION ALL SELECT CASE WHEN indisprimary THEN 'primary' ELSE 'unique' END, i.relname, attname::text
+  return `
+    SELECT CASE WHEN indisprimary THEN 'primary' ELSE 'unique' END, i.relname, attname::text
     FROM pg_catalog.pg_index JOIN pg_catalog.pg_class c ON c.oid = indrelid JOIN pg_catalog.pg_class i ON i.oid = indexrelid
       CROSS JOIN unnest(indkey::int2[]) WITH ORDINALITY k (number, place)
       LEFT JOIN pg_catalog.pg_attribute ON attrelid = indrelid AND attnum = number

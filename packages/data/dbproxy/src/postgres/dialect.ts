@@ -1,7 +1,9 @@
 /** The SQL dialect of PostgreSQL. */
 import { loadPostgresGrammar } from '@settee/sql/internal/postgres'
+import { readLogic } from '../core/logic.ts'
 import type { Comparable, Dialect, ExposedValue } from '../engine/dialect.ts'
-import { constraintsSql, triggersSql } from './constraints-sql.ts'
+import { constraintsSql } from './constraints-sql.ts'
+import { logicSql } from './logic-sql.ts'
 import { parsePostgres } from './outline.ts'
 import { transferPostgres } from './transfer.ts'
 
@@ -32,10 +34,11 @@ const dependsOnlyOnArguments = `pronargs > 0 AND NOT 'oid'::regtype = ANY (proar
  * because printing the object's definition would wait for any transaction that alters a table.
  */
 function namesUsedBy(oid: string, catalog: string): string {
-  return `(SELECT ' ' || coalesce(string_agg(concat_ws(' ', t.relname, f.proname), ' '), '')
+  return `(SELECT ' ' || coalesce(string_agg(concat_ws(' ', t.relname, f.proname, o.oprcode), ' '), '')
     FROM pg_catalog.pg_depend d
       LEFT JOIN pg_catalog.pg_class t ON t.oid = refobjid AND refclassid = 'pg_class'::regclass
       LEFT JOIN pg_catalog.pg_proc f ON f.oid = refobjid AND refclassid = 'pg_proc'::regclass
+      LEFT JOIN pg_catalog.pg_operator o ON o.oid = refobjid AND refclassid = 'pg_operator'::regclass
     WHERE objid = ${oid} AND classid = '${catalog}'::regclass)`
 }
 
@@ -86,23 +89,30 @@ export const postgresDialect: Dialect = {
       GROUP BY proname HAVING bool_and(${isScalar} AND (provolatile = 'i' OR ${dependsOnlyOnArguments}))) b
     UNION ALL SELECT 'relations', '', string_agg(DISTINCT relname::text, ' ') FROM pg_catalog.pg_class
       WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relnamespace <> 'information_schema'::regnamespace
-    UNION ALL ${triggersSql}`,
+    UNION ALL SELECT 'database', current_database(), ''
+    UNION ALL SELECT 'operator', oprname, proname::text FROM pg_catalog.pg_operator o
+      JOIN pg_catalog.pg_proc p ON p.oid = oprcode WHERE oprnamespace <> 'pg_catalog'::regnamespace
+    UNION ALL SELECT 'trigger', proname, min(prosrc) FROM pg_catalog.pg_proc JOIN pg_catalog.pg_language l ON l.oid = prolang
+      WHERE prorettype = 'trigger'::regtype AND lanname = 'plpgsql' GROUP BY proname HAVING count(*) = 1`,
+  readLogic: async (run) => readLogic(await run(logicSql)),
   columnsSql: (table) => `
     WITH named AS (SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
       WHERE lower(relname) = ${literal(table.toLowerCase())} AND relkind IN ('r', 'p', 'v', 'm', 'f') AND ${isUserSchema})
     SELECT attname, CASE WHEN b.typname IN ('int2', 'int4', 'int8', 'numeric') THEN 'integer'
         WHEN b.typname = 'date' THEN 'timestamp' WHEN b.typcategory IN ('S', 'E') THEN 'text' ELSE b.typname::text END,
-      CASE WHEN b.typname LIKE 'timestamp%' AND atttypmod >= 0 THEN atttypmod ELSE 6 END,
+      CASE WHEN b.typname = 'date' THEN 86400e6 WHEN typmod < 0 THEN 1 WHEN b.typname LIKE 'timestamp%' THEN 10 ^ (6 - typmod)
+        WHEN b.typname = 'numeric' AND (typmod - 4) & 1024 > 0 THEN 10 ^ least(2048 - ((typmod - 4) & 2047), 22) END,
       (b.typname = 'citext' OR NOT coalesce(collisdeterministic, true))::int,
       (attidentity <> '' OR coalesce(pg_get_expr(adbin, adrelid) ~ 'nextval', false))::int,
       CASE WHEN attgenerated = '' THEN coalesce(pg_get_expr(adbin, adrelid), pg_get_expr(t.typdefaultbin, 0)) END, 0,
       (SELECT (count(DISTINCT ARRAY(SELECT attname FROM pg_catalog.pg_attribute
         WHERE attrelid = named.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum)) = 1)::int FROM named),
-      NULL, CASE b.typname WHEN 'int2' THEN 32767 WHEN 'int4' THEN 2147483647 END, 0,
+      CASE b.typname WHEN 'name' THEN 0 END, CASE b.typname WHEN 'name' THEN 63 WHEN 'int2' THEN 32767 WHEN 'int4' THEN 2147483647 END, 0,
       CASE WHEN b.typname ~ '^(int[248]|numeric|float4|date|time(stamp)?(tz)?|varchar)$'
-        THEN 'CAST(%s AS ' || format_type(b.oid, greatest(atttypmod, t.typtypmod)) || ')' END
+        THEN 'CAST(%s AS ' || format_type(b.oid, typmod) || ')' END, attnotnull::int
     FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_type t ON t.oid = atttypid
       JOIN pg_catalog.pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
+      CROSS JOIN greatest(atttypmod, t.typtypmod) typmod
       LEFT JOIN pg_catalog.pg_collation c ON c.oid = attcollation
       LEFT JOIN pg_catalog.pg_attrdef ON adrelid = attrelid AND adnum = attnum
     WHERE attnum > 0 AND NOT attisdropped AND 

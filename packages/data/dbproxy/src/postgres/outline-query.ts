@@ -188,6 +188,7 @@ export class QueryReader {
             ? outputs
             : on.map((one) => this.#distinctOn(one, outputs)),
       windows,
+      orderBy: list(sortClause).map((one) => this.term(field(one, 'SortBy', 'node'))),
       hasLimit: 'limitCount' in node,
       offset: 'limitOffset' in node ? this.term(field(node, 'limitOffset')) : undefined,
       singleShardFeature: singleShardFeatureOf(node),

@@ -31,7 +31,6 @@ export const tables: Readonly<Record<string, TableRule<'s0' | 's1'>>> = {
   stamped: byUser,
   child: byUser,
   grown: byUser,
-  watched: byUser,
   device: { key: 'id', type: 'uuid', hash: ['s0', 's1'] },
   daily: { key: 'at', type: 'timestamp', time: { every: 'day', shards: ['s0', 's1'] } },
   rate: { everywhere: true },
@@ -146,15 +145,6 @@ function roundedValues(kind: DialectName): Scenarios {
 
 function schemaChanges(kind: DialectName): Scenarios {
   const isPostgres = kind === 'postgres'
-  const trigger = (table: string, event: string, body: string): string[] => {
-    const name = `${table}_${event}`
-    const head = `CREATE TRIGGER ${name} BEFORE ${event} ON ${table} FOR EACH ROW`
-    if (!isPostgres) return [`${head} ${body.replace(/^NEW/, 'SET NEW')}`]
-    return [
-      `CREATE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body}; RETURN NEW; END $$`,
-      `${head} EXECUTE FUNCTION ${name}()`,
-    ]
-  }
   const token = isPostgres ? 'uuid DEFAULT gen_random_uuid()' : 'varchar(36) DEFAULT (uuid())'
   const serial = isPostgres ? 'bigserial' : 'bigint AUTO_INCREMENT'
   return {
@@ -187,22 +177,6 @@ function schemaChanges(kind: DialectName): Scenarios {
       refused('INSERT INTO parent (id) VALUES (7)', /the default of "token"/),
       "ALTER TABLE plans ADD serial varchar(9) DEFAULT 'now()'",
       'ALTER TABLE grown ADD at timestamp DEFAULT CURRENT_TIMESTAMP',
-    ],
-    'a trigger that would act on one shard alone refuses the writes that fire it': [
-      'CREATE TABLE watched (user_id int, n int)',
-      'CREATE TABLE note (n int)',
-      ...trigger('watched', 'insert', 'UPDATE grown SET at = at WHERE user_id = NEW.user_id'),
-      ...trigger('watched', 'update', 'NEW.user_id := NEW.n'),
-      ...trigger('watched', 'delete', 'UPDATE plans SET n = n + 1'),
-      ...trigger('plans', 'update', `NEW.n := ${isPostgres ? 'random' : 'rand'}()`),
-      ...trigger('note', 'insert', 'DELETE FROM grown'),
-      'INSERT INTO watched VALUES (1, 1), (101, 1)',
-      refused('UPDATE watched SET n = 200', /sets "user_id"/),
-      refused('DELETE FROM watched WHERE user_id = 1', /uses "plans"/),
-      refused("UPDATE plans SET name = 'x'", /copies/),
-      refused('INSERT INTO note VALUES (1)', /uses "grown"/),
-      `DROP TRIGGER note_insert${isPostgres ? ' ON note' : ''}`,
-      'INSERT INTO note VALUES (1)',
     ],
   }
 }

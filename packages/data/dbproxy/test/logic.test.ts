@@ -1,0 +1,3 @@
+import { testLogic } from './support/logic.ts'
+
+testLogic('postgres')
