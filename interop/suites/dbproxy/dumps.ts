@@ -97,20 +97,16 @@ async function fill({ dialect, cluster, proxyUrl }: DumpSetup): Promise<void> {
 }
 
 /**
- * Dumps the whole database, including the tables of the other clients, but without Settee's tables.
+ * Dumps the whole database, including the tables of the other clients.
  */
 async function dump(setup: DumpSetup, options: readonly string[], file: string): Promise<void> {
   const { dialect, tools, proxyUrl } = setup
   if (dialect === 'postgres') {
-    const words = [...options, '--exclude-table=settee_*', `--file=${file}`, proxyUrl]
+    const words = [...options, `--file=${file}`, proxyUrl]
     await runProgram(join(tools, 'pg_dump'), words)
     return
   }
-  const database = new URL(proxyUrl).pathname.slice(1)
-  const own = ['settee_barrier', 'settee_sequence'].map(
-    (name) => `--ignore-table=${database}.${name}`,
-  )
-  await runMysql(tools, 'mysqldump', proxyUrl, [...options, ...own, `--result-file=${file}`])
+  await runMysql(tools, 'mysqldump', proxyUrl, [...options, `--result-file=${file}`])
 }
 
 async function restore({ dialect, tools }: DumpSetup, url: string, file: string): Promise<void> {

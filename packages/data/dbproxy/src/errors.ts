@@ -78,6 +78,14 @@ export function refuse(offset: number, reason: string, remedy: string): SetteeEr
   })
 }
 
+/** For a statement that creates or drops a database. */
+export function refuseDatabase(): SetteeError {
+  const reason = 'the statement would reach only the server of the first shard'
+  const remedy =
+    'run it on a server directly, and give tests and shadow databases a URL of their own'
+  return refuse(0, reason, remedy)
+}
+
 export function rolledBack(why: string, cause?: unknown): SetteeError {
   const message = `the transaction was rolled back on all shards, because ${why}; run it again`
   return dbproxyError('SETTEE_DBPROXY_ROLLED_BACK', message, { cause })

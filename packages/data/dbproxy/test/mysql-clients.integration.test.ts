@@ -44,7 +44,7 @@ test('sql_select_limit truncates the result, not the rows that it is computed fr
 })
 
 test('a dump finds the tables of all shards, and locks them there until UNLOCK TABLES or BEGIN', async () => {
-  assert.equal(await run('SHOW TABLES'), 'item settee_barrier far_away')
+  assert.equal(await run('SHOW TABLES'), 'item far_away')
   assert.match(await run("SHOW TABLE STATUS LIKE 'far\\_away'"), /^far_away,/)
   const write = (): Promise<unknown> =>
     cluster.runQuery(urls['s1']!, 'SET lock_wait_timeout = 1; DELETE FROM item WHERE id = 999')

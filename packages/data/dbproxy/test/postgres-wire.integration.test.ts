@@ -11,7 +11,7 @@ test('psql lists, describes, copies and merges over TLS', async () => {
   const { cert, key } = createCertificate(login.host)
   const { port } = await fixture.listen({ tls: () => createSecureContext({ cert, key }) })
   async function psql(commands: readonly string[], input?: string): Promise<string> {
-    const url = `postgres://${login.user}@${login.host}:${port}/shop?sslmode=require`
+    const url = `postgres://${login.user}@${login.host}:${port}/wire?sslmode=require`
     const flags = ['-XAt', '-vON_ERROR_STOP=1', ...commands.map((command) => `-c${command}`)]
     const env = { PATH: process.env['PATH'], PGPASSWORD: login.password, LC_ALL: 'C.UTF-8' }
     const running = promisify(execFile)('psql', [...flags, url], { env })

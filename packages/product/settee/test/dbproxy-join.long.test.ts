@@ -68,7 +68,7 @@ async function startProxy(flags: readonly string[]) {
     running.child.kill('SIGKILL')
     await running.ended
   }
-  return { url: `${scheme}://app:pw@${address}/`, kill, [Symbol.asyncDispose]: kill }
+  return { url: `${scheme}://app:pw@${address}/s0`, kill, [Symbol.asyncDispose]: kill }
 }
 
 for (const [kind, startServer, preparedSql] of [

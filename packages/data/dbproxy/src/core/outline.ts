@@ -359,6 +359,8 @@ export interface Outline {
   readonly qualifiers: readonly (Range & { readonly schema: string })[]
   /** MySQL: whether the statement reads or sets user variables such as `@a`. */
   readonly variables: 'none' | 'reads' | 'sets'
+  /** MySQL: for a query that lists tables, its text with conditions that omit Settee's own. */
+  readonly hidingText?: string | undefined
   /** Each `$n` or `?`, in the order of the text. */
   parameters(): readonly (Range & { readonly index: number })[]
 }

@@ -6,10 +6,16 @@ import type { Layout, Table } from './layout.ts'
 import { callsInCode, codeOf } from './constraints.ts'
 import { isVolatile, tableOf, type Context } from './context.ts'
 import type { Outline, SchemaChange } from './outline.ts'
+import {
+  checkPartitions,
+  findKeyProblems,
+  placementOf,
+  type KeyProblem,
+} from './plan-key-change.ts'
 import type { Named } from './ranges.ts'
 
-/** Every database needs its own instance of these tables. */
-const perShardTables = /^(?:settee_barrier|undo_log)$/
+/** Every database needs its own instance of this table. */
+const perShardTable = 'undo_log'
 
 /** The tables that the catalog of the first shard does not list. */
 export function findTablesNotOnFirstShard(layout: Layout): Table[] {
@@ -28,7 +34,6 @@ export function shardsOfSchemaChange(
   outline: Outline,
   context: Context,
 ): readonly number[] {
-  checkRenaming(change, context)
   const allShards = context.shardNames.map((_, index) => index)
   const distributedTables = outline.tables.filter(
     (name) => !isOnFirstShardOnly(tableOf(context, name)),
@@ -36,7 +41,7 @@ export function shardsOfSchemaChange(
   const [firstTable] = distributedTables
   const targets = change.isView && firstTable !== undefined ? distributedTables : change.targets
   const [shards = allShards, ...otherTargetShards] = targets.map((name) =>
-    perShardTables.test(name.name) ? allShards : (tableOf(context, name)?.shards ?? [0]),
+    name.name === perShardTable ? allShards : (tableOf(context, name)?.shards ?? [0]),
   )
   if (firstTable === undefined) return change.isTemporary ? [0] : shards
   if (change.isTemporary || change.copiesRows) {
@@ -69,48 +74,63 @@ export function shardsOfSchemaChange(
   )
 }
 
-function checkRenaming({ targets: [old], newNames }: SchemaChange, context: Context): void {
-  const tables = old && [tableOf(context, old), ...newNames.map((name) => context.layout.get(name))]
-  if (
-    new Set(tables?.map((table) => (isOnFirstShardOnly(table) ? '' : table!.distribution))).size <=
-    1
-  )
-    return
+/** Refuses a change that would put rows under another rule. */
+export function checkPlacement(change: SchemaChange, text: string, context: Context): void {
+  const [old] = change.targets
+  if (old === undefined) return
+  checkPartitions(codeOfChange(text), old, context)
+  const placement = placementOf(tableOf(context, old))
+  if (change.newNames.every((name) => placementOf(context.layout.get(name)) === placement)) return
   throw refuse(
-    old!.start,
+    old.start,
     'the rule of the new table name expects the rows on different shards',
     'give both names the same rule',
   )
 }
 
-/** An ALTER TABLE that is correct only while its table is empty. */
+/** In lower case, without strings, quotes and comments. */
+export function codeOfChange(text: string): string {
+  return codeOf(text.replaceAll(/^\s*#.*/gm, '')).toLowerCase()
+}
+
+/** An ALTER TABLE that is correct only if no row of its table matches `where`. */
 export interface Backfill {
   readonly table: Table
+  readonly where: string
   readonly refusal: Error
 }
 
 /**
- * Detects an ALTER TABLE in which each shard would fill a new or converted column independently.
+ * Detects an ALTER TABLE in which each shard would fill a new or converted column independently, or
+ * that changes the shard key.
  */
-export function findBackfill(
+export function findBackfills(
   { targets: [name] }: SchemaChange,
   text: string,
   context: Context,
-): Backfill | undefined {
+): Backfill[] {
   const table = name && tableOf(context, name)
-  const code = codeOf(text).toLowerCase()
+  const code = codeOfChange(text)
   if (
     table === undefined ||
     table.shards.length === 1 ||
     !/^\s*alter\s+(?:\w+\s+)*?table\b/.test(code)
   )
-    return undefined
+    return []
   // Each action begins with one of these keywords, which cannot be unquoted identifiers.
-  for (const action of code.split(/(?=\b(?:add|alter|drop)\s|,\s*(?:modify|change)\s)/)) {
-    const problem = findActionProblem(action, table, context)
-    if (problem !== undefined) return { table, refusal: refuse(name!.start, ...problem) }
-  }
-  return undefined
+  const actions = code.split(/(?=\b(?:add|alter|drop)\s|,\s*(?:modify|change)\s)/)
+  const problems = actions.flatMap((action): KeyProblem[] => {
+    const [reason, remedy] = findActionProblem(action, table, context) ?? []
+    return reason === undefined ? [] : [{ reason, remedy: remedy! }]
+  })
+  const key = context.grammar.quote(table.key ?? '')
+  return [...problems, ...findKeyProblems(code, table, context)].map(
+    ({ reason, remedy, where = 'TRUE' }) => ({
+      table,
+      where: where.replaceAll('%s', () => key),
+      refusal: refuse(name!.start, reason, remedy),
+    }),
+  )
 }
 
 function findActionProblem(

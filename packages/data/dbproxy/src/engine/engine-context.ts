@@ -6,6 +6,7 @@ import type { Deadlocks } from './deadlocks.ts'
 import type { Dialect, ParseResult } from './dialect.ts'
 import type { EngineOptions, Limits } from './options.ts'
 import type { RouteCache } from './route-cache.ts'
+import type { StateWatch } from './state-watch.ts'
 import type { Statistics } from './statistics.ts'
 
 export interface EngineContext {
@@ -17,6 +18,7 @@ export interface EngineContext {
   /** In the order of the rules. */
   readonly shards: readonly Shard[]
   readonly catalog: Catalog
+  readonly state: StateWatch
   readonly routeCache: RouteCache
   readonly deadlocks: Deadlocks
   readonly ids: Ids

@@ -28,6 +28,7 @@ import type { Ids, MoveWatch, Shard } from './components.ts'
 import type { Cell, Frontend, Link, Session } from './ports.ts'
 import { ShardedSession } from './session.ts'
 import { RouteCache } from './route-cache.ts'
+import { StateWatch } from './state-watch.ts'
 import { Statistics } from './statistics.ts'
 
 const [undefinedTable, lockNotAvailable] = ['42P01', '55P03']
@@ -55,6 +56,7 @@ export class Engine implements EngineContext {
   readonly onStatement: EngineOptions<object>['onStatement']
   readonly shards: readonly Shard[]
   readonly catalog: Catalog
+  readonly state: StateWatch
   readonly routeCache: RouteCache
   readonly deadlocks: Deadlocks
   readonly ids: Ids
@@ -91,8 +93,9 @@ export class Engine implements EngineContext {
     this.onStatement = options.onStatement ?? auditListener()
     this.shards = shards
     this.catalog = new Catalog(dialect, rules, shards, clock)
-    this.routeCache = new RouteCache(dialect, this.catalog)
     this.deadlocks = new Deadlocks({ ...sharedOptions, shards, lockWaitMs: limits.lockWaitMs })
+    this.state = new StateWatch(dialect.name, shards, clock, () => this.catalog.forget())
+    this.routeCache = new RouteCache(dialect, this.catalog, this.state)
     this.ids = openIds({
       dialect: dialect.name,
       firstShard: shards[0]!,
@@ -134,7 +137,7 @@ export class Engine implements EngineContext {
   /** Does not end the pools. */
   async close(): Promise<void> {
     this.monitoring?.stop()
-    await Promise.all([this.watch?.close(), this.ids.close()])
+    await Promise.all([this.watch?.close(), this.ids.close(), this.state.close()])
     await Promise.all(this.shards.map((shard) => shard.close()))
   }
 

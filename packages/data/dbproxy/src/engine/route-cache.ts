@@ -13,6 +13,7 @@ import type { Catalog } from './catalog.ts'
 import type { Dialect } from './dialect.ts'
 import type { Side } from './components.ts'
 import type { Frontend } from './ports.ts'
+import type { StateWatch } from './state-watch.ts'
 
 export interface Access {
   /** The statement may change rows, directly or through a function. */
@@ -50,18 +51,25 @@ export class RouteCache {
   readonly #cache = createParseCache<CachedRoute>({ maxBytes: cacheBytes })
   readonly #dialect: Dialect
   readonly #catalog: Catalog
+  readonly #state: StateWatch
   #version = 0
   #literals: readonly string[] = []
   #slots: CachedRoute['slots']
   #values: readonly unknown[] = []
   #frontend: Pick<Frontend<unknown>, 'readValue'> | undefined
 
-  constructor(dialect: Dialect, catalog: Catalog) {
+  constructor(dialect: Dialect, catalog: Catalog, state: StateWatch) {
+    this.#state = state
     this.#dialect = dialect
     this.#catalog = catalog
   }
 
   find(text: string): CachedRoute | undefined {
+    const route = this.#find(text)
+    return route !== undefined && this.#state.isCurrent(route.isWrite) ? route : undefined
+  }
+
+  #find(text: string): CachedRoute | undefined {
     this.#catalog.refreshIfDue()
     if (this.#version !== this.#catalog.version) {
       this.#version = this.#catalog.version
@@ -100,6 +108,8 @@ export class RouteCache {
 
   keep(text: string, hasValues: boolean, route: CachedRoute & { outline: Outline }): void {
     if (this.#dialect.mode?.matters.test(text) === true) return
+    // Whether a query of the catalog is rewritten depends on its literals.
+    if (route.outline.hidingText !== undefined) return
     const sizeBytes = 500 + text.length * bytesPerCharacter
     const liftResult = liftLiterals(text, this.#dialect.name)
     if (hasValues || liftResult?.literals.length === 0 || liftResult === undefined) {

@@ -18,6 +18,7 @@ import type { WritePlan } from '../core/write-plan.ts'
 import { refuse } from '../errors.ts'
 import { hasOtherTime, withTransactionTime } from './transaction-time.ts'
 import { checkLogic } from './check-logic.ts'
+import { checkStatement } from './check-rules.ts'
 import { expandViews } from './expand-views.ts'
 import { findInsertSelectRefusal, selectIntoValues } from './insert-select.ts'
 import { runQuery } from './links.ts'
@@ -40,6 +41,7 @@ export async function runWithRules(
   const isMoving = outline.tables.some(({ name }) => engine.rules.moving.includes(name))
   const side = isMoving ? await session.side() : 'to'
   const { context, isCacheable } = await loadContext(session, outline, call, side)
+  await checkStatement(engine, outline, side, context)
   const unqualifiedCall = withoutDatabase(outline, call, context)
   if (unqualifiedCall !== undefined) return runAgain(session, unqualifiedCall, undefined)
   if (outline.body.kind === 'schema') return changeSchema(session, outline.body, outline, call)

@@ -6,11 +6,14 @@
  */
 import { tableOf } from '../core/context.ts'
 import type { Outline, TableList } from '../core/outline.ts'
-import { isOnFirstShardOnly, findTablesNotOnFirstShard } from '../core/plan-schema.ts'
+import { isOwnName, mentionsOwnName } from '../core/own-names.ts'
+import { codeOfChange, isOnFirstShardOnly, findTablesNotOnFirstShard } from '../core/plan-schema.ts'
 import type { WritePart } from '../core/write-plan.ts'
 import { refuse } from '../errors.ts'
+import { checkRules } from './check-rules.ts'
 import { runQuery, readAll, type HeldLink } from './links.ts'
 import { openSequences } from './open-sequences.ts'
+import type { LinkReader, LinkRow } from './ports.ts'
 import { completedReader } from './read-shards.ts'
 import { readTraits, write } from './run-plan.ts'
 import type { AnyCall, AnyOutcome, SessionControl } from './session-context.ts'
@@ -43,6 +46,10 @@ export async function runTableList(
       'finish the move first',
     )
   }
+  await checkRules(
+    engine,
+    list.items.map(({ table }) => table.name),
+  )
   if (!isMysql) await expectExclusiveLocks(session, list, call.text)
   const context = session.contextOf('to')
   const distributedItem = list.items.find(
@@ -188,22 +195,25 @@ async function lockWithin(heldLink: HeldLink, text: string, waitMs: number): Pro
 }
 
 /**
- * MySQL: runs SHOW TABLES and appends the tables that the first shard lacks. Undefined for any
- * other text.
+ * MySQL: runs SHOW TABLES or SHOW TABLE STATUS without Settee's own tables, unless it names one. A
+ * plain SHOW TABLES also lists the tables that the first shard lacks. Undefined for any other text.
  */
 export async function showTables(
   session: SessionControl,
+  shard: number,
   call: AnyCall,
 ): Promise<AnyOutcome | undefined> {
   const { engine, links, usesOtherDatabase } = session
-  const [, head] = /^\s*(SHOW\s+(?:FULL\s+)?TABLES)[\s;]*$/i.exec(call.text) ?? []
-  const missingTables =
-    head === undefined || usesOtherDatabase ? [] : findTablesNotOnFirstShard(engine.rules.to)
-  if (missingTables.length === 0 || engine.dialect.name !== 'mysql') return undefined
+  const [, head, rest] =
+    /^\s*(show\s+(?:full\s+)?tables|show\s+table\s+status)\b(.*?)[\s;]*$/s.exec(
+      engine.dialect.name === 'mysql' ? codeOfChange(call.text) : '',
+    ) ?? []
+  if (head === undefined || mentionsOwnName(call.text.replaceAll('\\', ''))) return undefined
+  const isPlain = rest === '' && head.endsWith('tables') && !usesOtherDatabase
+  const missingTables = isPlain ? findTablesNotOnFirstShard(engine.rules.to) : []
   const shape = { form: call.form, hiddenCount: 0 }
-  const firstLink = await links.primary(0)
-  const firstReader = await firstLink.link.open(call, shape)
-  const rows = await readAll(firstReader, Infinity)
+  const firstLink = (session.lastLink = await links.primary(shard))
+  const { reader: firstReader, rows } = await readWithoutOwnTables(firstLink, call)
   for (const { name, shards } of missingTables) {
     // A move leaves a copy of the table on the first shard, so the table may already be listed.
     if ((await runQuery(firstLink, engine.dialect.existsSql(name.toLowerCase()))).length > 0)
@@ -216,4 +226,45 @@ export async function showTables(
     kind: 'read',
     reader: completedReader({ ...firstReader.summary, count: rows.length }, firstReader.head, rows),
   }
+}
+
+/**
+ * Rows in the client's form cannot be inspected, so the names come from further runs of the
+ * statement. It is repeated if a table was created or dropped in between.
+ */
+async function readWithoutOwnTables(
+  heldLink: HeldLink,
+  call: AnyCall,
+): Promise<{ reader: LinkReader<unknown, unknown>; rows: LinkRow<unknown>[] }> {
+  const readNames = async (): Promise<string[]> =>
+    (await runQuery(heldLink, call.text, call.values)).map(([name]) => name!)
+  for (let attemptsLeft = 10; ; attemptsLeft--) {
+    const names = await readNames()
+    const reader = await heldLink.link.open(call, { form: call.form, hiddenCount: 0 })
+    const rows = await readAll(reader, Infinity)
+    if (rows.length === names.length && (await readNames()).join() === names.join())
+      return { reader, rows: rows.filter((_, index) => !isOwnName(names[index]!)) }
+    if (attemptsLeft === 0) return { reader, rows }
+  }
+}
+
+/** MySQL: selects the sharded database, or one that describes the server. */
+export async function useDatabase(
+  session: SessionControl,
+  name: string,
+  text: string,
+): Promise<AnyOutcome> {
+  const heldLink = await session.links.primary(0)
+  const { catalog, shards } = session.engine
+  const ownName =
+    catalog.definitions.database ?? (await shards[0]!.primary.runQuery('SELECT DATABASE()'))[0]![0]
+  if (name !== ownName && !/^(?:mysql|sys|(?:information|performance)_schema)$/i.test(name)) {
+    const sqlMessage = `Unknown database '${name}'; the shards are served as '${ownName}'`
+    const fields = { errno: 1049, code: 'ER_BAD_DB_ERROR', sqlState: '42000', sqlMessage }
+    throw Object.assign(new Error(sqlMessage), fields)
+  }
+  await runQuery(heldLink, text)
+  session.usesOtherDatabase = name !== ownName
+  heldLink.isIrreplaceable ||= session.usesOtherDatabase
+  return { kind: 'pass', link: heldLink.link }
 }

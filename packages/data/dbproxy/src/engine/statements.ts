@@ -11,16 +11,18 @@ import { findDistributedName, unanalyzableError, wordsIn } from '../core/plan-sc
 import type { Named } from '../core/ranges.ts'
 import { checkTableCount } from '../core/statement-limits.ts'
 import { checkLogic } from './check-logic.ts'
+import { checkRules } from './check-rules.ts'
+import { guardOwnTables } from './guard-own-tables.ts'
 import { hasOtherTime } from './transaction-time.ts'
 import { namesXid, runJoin } from './join.ts'
-import { readAll, runQuery } from './links.ts'
+import { readAll } from './links.ts'
 import { completedReader } from './read-shards.ts'
 import type { Side } from './components.ts'
 import { limitRows } from './row-limit.ts'
 import { forward, readTraits, writeTraits } from './run-plan.ts'
 import { runWithRules } from './run-rows.ts'
 import { runSetting } from './run-setting.ts'
-import { runTableList, showTables, unlockTables } from './run-tables.ts'
+import { runTableList, showTables, unlockTables, useDatabase } from './run-tables.ts'
 import { runBlock } from './run-schema.ts'
 import { isCountCall, withCounts } from './session-values.ts'
 import type { AnyCall, AnyOutcome, SessionControl } from './session-context.ts'
@@ -102,11 +104,19 @@ async function run(session: SessionControl, call: AnyCall): Promise<AnyOutcome> 
     return session.control(body, call.text)
   }
   session.checkUsable()
+  await session.engine.state.refresh(body?.kind !== 'select')
   await session.loadDefinitions()
   if (parsed.kind === 'unreadable') return runUnanalyzed(session, call, parsed.error)
-  return (
-    routeByLastStatement(session, parsed.outline, call) ?? dispatch(session, parsed.outline, call)
-  )
+  return routeByLastStatement(session, parsed.outline, call) ?? guard(session, parsed.outline, call)
+}
+
+async function guard(
+  session: SessionControl,
+  outline: Outline,
+  call: AnyCall,
+): Promise<AnyOutcome> {
+  const outcome = await guardOwnTables(session, outline, call, (other) => run(session, other))
+  return outcome ?? dispatch(session, outline, call)
 }
 
 /** Handles a statement that reports on the previous statement, such as SHOW WARNINGS. */
@@ -145,7 +155,7 @@ async function dispatch(
   call: AnyCall,
 ): Promise<AnyOutcome> {
   const { body } = outline
-  const { links, engine } = session
+  const { links } = session
   if (body.kind === 'setting') {
     const pendingOutcome = runSetting(session, body, outline, call)
     session.hasOwnVariables ||= pendingOutcome === undefined
@@ -157,13 +167,7 @@ async function dispatch(
       (await runTableList(session, body, outline, call)) ?? runOnFirstShard(session, body, call)
     )
   }
-  if (body.kind === 'use') {
-    const heldLink = await links.primary(0)
-    await runQuery(heldLink, call.text)
-    session.usesOtherDatabase = body.schema !== engine.catalog.definitions.database
-    heldLink.isIrreplaceable ||= session.usesOtherDatabase
-    return { kind: 'pass', link: heldLink.link }
-  }
+  if (body.kind === 'use') return useDatabase(session, body.schema, call.text)
   if (body.kind === 'reset' && session.transaction === undefined) {
     const heldLink = await links.primary(0)
     links.forgetSettings(heldLink)
@@ -172,7 +176,7 @@ async function dispatch(
   if (body.kind === 'report' || body.kind === 'last') {
     // A LIKE pattern may name the table, with escaped underscores.
     const shard = shardToDescribe(session, call.text.replaceAll(/\\{1,2}_/g, '_'))
-    return (await showTables(session, call)) ?? forward(session, shard, readTraits, call)
+    return (await showTables(session, shard, call)) ?? forward(session, shard, readTraits, call)
   }
   const block = body.kind === 'other' ? await runBlock(session, call) : undefined
   if (block !== undefined) return block
@@ -227,6 +231,10 @@ async function runUnanalyzed(
 ): Promise<AnyOutcome> {
   const { engine } = session
   const isMysql = engine.dialect.name === 'mysql'
+  await checkRules(
+    engine,
+    wordsIn(call.text).map(({ name }) => name),
+  )
   const distributedName = findSharded(session, call.text)
   const { database = '' } = engine.catalog.definitions
   const isOutsideRules =

@@ -52,6 +52,10 @@ export class Transaction {
    */
   unreportedError: unknown
   hasChangedSchema = false
+  /** Whether other processes know that the transaction changes a schema. */
+  isAnnounced = false
+  /** Runs after the transaction has ended. Must not reject. */
+  readonly onEnd: (() => Promise<void>)[] = []
   /** The definitions as this transaction sees them after its last schema change. */
   definitions: Definitions | undefined
   /** The side on which the transaction has used the moving tables. */
@@ -338,6 +342,7 @@ export class Transaction {
     })
     await Promise.all(ending)
     if (this.hasChangedSchema) this.#engine.catalog.forget()
+    for (const work of this.onEnd.splice(0)) await work()
   }
 }
 

@@ -1,11 +1,11 @@
 /** Counters that only increase, stored in the table `settee_sequence` of the first shard. */
 import { errnoOf } from '@settee/drivers/internal/mysql'
 import { sqlState } from '@settee/drivers/internal/postgres'
-import { messageOf, refuseNewerMarker } from '@settee/kit/internal'
+import { isSetteeError, refuseNewerMarker } from '@settee/kit/internal'
 import type { Shard } from '../engine/components.ts'
 import type { DialectName } from '../engine/ports.ts'
 import { dbproxyError } from '../errors.ts'
-import { closeShardTable } from '../shards/private-tables.ts'
+import { forgetOwnTables, openOwnTable } from '../shards/own-tables.ts'
 
 /** Reserves `count` numbers at or above `minimum`, and resolves with the first number. */
 export type Advance = (name: string, minimum: bigint, count: bigint) => Promise<bigint>
@@ -22,10 +22,10 @@ const noSuchTable = { postgres: '42P01', mysql: 1146 } as const
  * Queries for version markers. A release that changes the table's format adds a row with such a
  * marker as its name.
  */
-const markersSql = {
-  postgres: "SELECT name FROM settee_sequence WHERE name LIKE '#settee-v%'",
-  mysql: "SELECT CAST(name AS CHAR) FROM settee_sequence WHERE name LIKE '#settee-v%'",
-} as const
+function markersSql(dialect: DialectName, table: string): string {
+  const name = dialect === 'mysql' ? 'CAST(name AS CHAR)' : 'name'
+  return `SELECT ${name} FROM ${table} WHERE name LIKE '#settee-v%'`
+}
 
 export function sequenceDdl(dialect: DialectName): string {
   const [name, engine] = dialect === 'mysql' ? ['VARBINARY(600)', ' ENGINE = InnoDB'] : ['text', '']
@@ -35,16 +35,22 @@ export function sequenceDdl(dialect: DialectName): string {
 
 export function openCounters(dialect: DialectName, firstShard: Shard): Counters {
   let isChecked = false
+  const openTable = (): Promise<string> =>
+    openOwnTable(dialect, firstShard.primary, { name: 'settee_sequence', ddl: sequenceDdl }).catch(
+      (cause: unknown) => {
+        if (!isSetteeError(cause, 'SETTEE_DBPROXY_BAD_OPTION')) throw cause
+        throw dbproxyError('SETTEE_DBPROXY_NO_ID', cause.message, { cause })
+      },
+    )
   const advance: Advance = async (name, minimum, count) => {
+    const table = await openTable()
     if (!isChecked) {
-      for (const [marker] of await firstShard.primary.runQuery(markersSql[dialect])) {
+      for (const [marker] of await firstShard.primary.runQuery(markersSql(dialect, table))) {
         refuseNewerMarker(`the table settee_sequence of ${firstShard.primary.name}`, marker!)
       }
-      if (dialect === 'postgres')
-        await closeShardTable('settee_sequence', (text) => firstShard.primary.runQuery(text))
       isChecked = true
     }
-    const texts = advanceSql(dialect, Buffer.from(name).toString('hex'), minimum, count)
+    const texts = advanceSql(dialect, table, Buffer.from(name).toString('hex'), minimum, count)
     const [[end] = []] = await firstShard.primary.runQuery(...texts)
     return BigInt(end!) - count
   }
@@ -56,7 +62,7 @@ export function openCounters(dialect: DialectName, firstShard: Shard): Counters 
     const text = dialect === 'mysql' ? `X'${hex}'` : `convert_from(decode('${hex}', 'hex'), 'UTF8')`
     await firstShard.ready()
     const [row] = await firstShard.primary.runQuery(
-      `SELECT next_value FROM settee_sequence WHERE name = ${text}`,
+      `SELECT next_value FROM ${await openTable()} WHERE name = ${text}`,
     )
     return BigInt(row?.[0] ?? 0)
   }
@@ -69,23 +75,21 @@ export function openCounters(dialect: DialectName, firstShard: Shard): Counters 
       if (!isMissingTable(error)) throw error
     }
     isChecked = false
-    const ddl = sequenceDdl(dialect)
-    // This also fails if another process creates the table at the same moment.
-    const createFailure = await firstShard.primary
-      .runQuery(ddl)
-      .then(() => 'it was dropped immediately after its creation', messageOf)
-    return advance(...args).catch((cause: unknown) => {
-      if (!isMissingTable(cause)) throw cause
-      const message = `${firstShard.primary.name} has no table settee_sequence, and creating it failed (${createFailure}); run:\n${ddl}`
-      throw dbproxyError('SETTEE_DBPROXY_NO_ID', message, { cause })
-    })
+    forgetOwnTables(firstShard.primary)
+    return advance(...args)
   }
   return { advance: advanceOrCreate, read }
 }
 
 /** @param hex the name in hexadecimal, which needs no escaping under any setting. */
-function advanceSql(dialect: DialectName, hex: string, minimum: bigint, count: bigint): string[] {
-  const insert = 'INSERT INTO settee_sequence (name, next_value) VALUES'
+function advanceSql(
+  dialect: DialectName,
+  table: string,
+  hex: string,
+  minimum: bigint,
+  count: bigint,
+): string[] {
+  const insert = `INSERT INTO ${table} (name, next_value) VALUES`
   const newValue = `GREATEST(settee_sequence.next_value, ${minimum}) + ${count}`
   if (dialect === 'mysql') {
     // Written as a sum, so that an overflow of 63 bits fails under any sql_mode.

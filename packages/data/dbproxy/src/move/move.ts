@@ -30,7 +30,13 @@ import {
   describeShardTables,
   findUndoable,
 } from './tables.ts'
-import { install, describeDefinition, uninstall, type ShardTable } from './tables.ts'
+import {
+  install,
+  describeDefinition,
+  recordPlacements,
+  uninstall,
+  type ShardTable,
+} from './tables.ts'
 
 export interface MoverOptions extends MoveTarget {
   /** Called with a progress message for each step. */
@@ -213,6 +219,7 @@ class Mover {
     for (const copier of this.#copiers) {
       compared += (await copier.scan('target')).seen + (await copier.scan('source')).seen
     }
+    await recordPlacements(this.#move, targetSide, true)
     const pauseMs = await this.#withRetries('the switch', async () => {
       await this.#checkUnchanged(shardTables)
       await this.#checkNoPendingUndo(shardTables.filter((shardTable) => shardTable.side === side))
@@ -230,6 +237,7 @@ class Mover {
     if (state === undefined) throw moveFailed('no move has been started with these rules')
     const { side } = state
     await this.#writeState({ side, stage: 'finished' })
+    await recordPlacements(this.#move, side, false)
     for (const shardTable of await describeShardTables(this.#move, this.#connections, this.#sql)) {
       const { run, definition, table, name } = shardTable
       if (definition === undefined) continue

@@ -3,12 +3,15 @@ import { tablesOfUndoLog } from '@settee/at/internal/proxy'
 import type { RunSql, Side } from '../engine/components.ts'
 import type { Cell } from '../engine/ports.ts'
 import { dbproxyError } from '../errors.ts'
+import { barrierTable, openOwnTable } from '../shards/own-tables.ts'
+import { describePlacement, placementRowOf, ruleHashOf } from '../shards/placements.ts'
+import type { Placement } from '../shards/placements.ts'
+import { StateTable } from '../shards/state-table.ts'
 import type { MoveDialect, TableDefinition } from './dialect.ts'
 import { mapSettled, type MoveConnections } from './fence.ts'
-import { hasCode, moveFailed, shardsOf, type Move, type MovingTable } from './state.ts'
+import { hasCode, moveFailed, otherSide, shardsOf, type Move, type MovingTable } from './state.ts'
 import { moveFenceDdl } from './ddl.ts'
 
-const barrier = 'settee_barrier'
 const undoLog = 'undo_log'
 /** The number of undo logs that are read at a time. Each may be several megabytes. */
 const undoPageRows = 20
@@ -89,8 +92,8 @@ export function checkShardTables(move: Move, shardTables: readonly ShardTable[])
 }
 
 /**
- * Checks that the target shards have what statements on the moved tables need: identical broadcast
- * tables, and the table for XA's proof rows.
+ * Checks that the target shards have the same broadcast tables as the first, and creates the table
+ * for XA's proof rows there.
  */
 export async function checkSupportingTables(
   move: Move,
@@ -101,19 +104,20 @@ export async function checkSupportingTables(
   const broadcastTables = [...move.rules.to.values()].filter(({ kind }) => kind === 'everywhere')
   const checksumOn = async (index: number, table: string): Promise<string | undefined> => {
     const definition = await sql.describe(connections.on(index), table)
-    if (definition === undefined || table === barrier) return definition && ''
+    if (definition === undefined) return undefined
     // A sum of hashes needs no sorting and constant memory, regardless of the table size.
     const sums = `COUNT(*), SUM(${sql.asNumber(definition.digest)})`
     return (await connections.on(index)(`SELECT ${sums} FROM ${definition.quoted}`)).join()
   }
   const [firstShard] = move.rules.shards
-  for (const table of [barrier, ...broadcastTables.map(({ name }) => name)]) {
+  for (const index of shardsOf(move, targetSide))
+    await openOwnTable(move.dialect, move.shards[index]!.primary, barrierTable)
+  for (const { name: table } of broadcastTables) {
     const expected = await checksumOn(0, table)
     for (const index of expected === undefined ? [] : shardsOf(move, targetSide)) {
       if ((await checksumOn(index, table)) === expected) continue
-      const rows = table === barrier ? '' : ', with the same rows,'
       throw moveFailed(
-        `the shard "${move.rules.shards[index]}" needs the table "${table}"${rows} as it exists on "${firstShard}"; copy the table to that shard`,
+        `the shard "${move.rules.shards[index]}" needs the table "${table}", with the same rows, as it exists on "${firstShard}"; copy the table to that shard`,
       )
     }
   }
@@ -148,6 +152,25 @@ export async function findUndoable(
     const [lastXid, lastBranch] = rows.at(-1)!
     after = sql.after([xid, branch], [xid.write(lastXid!), branch.write(lastBranch!)])
   }
+}
+
+/**
+ * Records the side to which the tables go, and resolves when processes with other rules have stopped
+ * using them.
+ * @param isMoving whether only rules that declare this move are valid.
+ */
+export async function recordPlacements(move: Move, side: Side, isMoving: boolean): Promise<void> {
+  const state = new StateTable(move.dialect, move.shards[0]!)
+  const records = await state.read('table ')
+  for (const table of move.tables) {
+    const row = placementRowOf(move.rules, table.to.name)
+    const { former = [] } = JSON.parse(records.get(row) ?? '{}') as Partial<Placement>
+    const replacedRules = [...former, ruleHashOf(table[otherSide(side)])]
+    const placement = describePlacement(move.rules, table.to.name, table[side], replacedRules)
+    await state.write(row, JSON.stringify({ ...placement, move: move.id, isMoving }))
+  }
+  await state.publish()
+  if (isMoving) await state.awaitProcesses()
 }
 
 export async function checkEmpty(shardTables: readonly ShardTable[]): Promise<void> {

@@ -7,7 +7,8 @@ import type { Outline, SchemaChange, Setting, Source } from '../core/outline.ts'
 import { wordsIn } from '../core/plan-schema.ts'
 import type { Named, Range, TableName } from '../core/ranges.ts'
 import type { ParseResult } from '../engine/dialect.ts'
-import { refuse } from '../errors.ts'
+import { refuse, refuseDatabase } from '../errors.ts'
+import { hideOwnTables } from './hide-own-tables.ts'
 import { callsIn, clausesOf, expressionOf, nameOf, QueryReader, termOf } from './outline-query.ts'
 import { structureOf } from './select-structure.ts'
 
@@ -46,7 +47,12 @@ export function parseMysqlText(text: string, mode: string, maxDepth = 200): Pars
     ...collectedNames.tables,
     ...(body.kind === 'schema' ? findTablesInDdl(body, text) : []),
   ]
-  return { kind: 'one', outline: { ...collectedNames, tables, body, end: statement?.end ?? 0 } }
+  const readsCatalog =
+    body.kind === 'select' &&
+    tables.some(({ schema }) => /^information_schema$/i.test(schema ?? ''))
+  const hidingText = readsCatalog ? hideOwnTables(statement!, text) : undefined
+  const end = statement?.end ?? 0
+  return { kind: 'one', outline: { ...collectedNames, tables, body, end, hidingText } }
 }
 
 /**
@@ -154,9 +160,16 @@ function tableListOf({ tables, isUnlock, end }: Ast.LockTablesStatement, text: s
   return { kind: 'tables', action: isUnlock ? 'unlock' : 'lock', items }
 }
 
+function serverWideOf({ object, verb }: Ast.DdlStatement, text: string): Body {
+  // Dumps and setup scripts create their database if it does not exist.
+  const isHarmless = verb === 'alter' || /\bIF\s+NOT\s+EXISTS\b/i.test(text)
+  if (/^(?:DATABASE|SCHEMA)$/.test(object) && !isHarmless) throw refuseDatabase()
+  return { kind: 'other' }
+}
+
 function schemaOf(statement: Ast.DdlStatement, text: string): Body {
   const { object, verb, isTemporary, start } = statement
-  if (serverWideObjects.test(object)) return { kind: 'other' }
+  if (serverWideObjects.test(object)) return serverWideOf(statement, text)
   const trigger = object === 'TRIGGER' ? triggerHead.exec(text) : null
   const [, triggerName, triggerTable] = (trigger ?? []).map((name) =>
     name?.replaceAll(/[`"]/g, '').toLowerCase(),

@@ -6,7 +6,7 @@ import type { Outline, SchemaChange, TransactionAction } from '../core/outline.t
 import type { UpdateParts } from '../core/outline.ts'
 import type { Named, TableName } from '../core/ranges.ts'
 import type { ParseResult } from '../engine/dialect.ts'
-import { refuse } from '../errors.ts'
+import { refuse, refuseDatabase } from '../errors.ts'
 import { clausesOf } from './clauses.ts'
 import { callNameOf, QueryReader } from './outline-query.ts'
 import { structureOf } from './select-structure.ts'
@@ -63,6 +63,7 @@ export function parsePostgres(grammar: PostgresGrammar, source: string): ParseRe
     return kind !== 'LockingClause'
   })
   const [kind, node] = Object.entries(root)[0] as [string, Fields]
+  if (/^(?:Createdb|Dropdb|DropOwned)Stmt$/.test(kind)) throw refuseDatabase()
   const collected = {
     tables: tables.toSorted((one, other) => one.start - other.start),
     calls,

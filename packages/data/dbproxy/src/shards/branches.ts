@@ -20,6 +20,7 @@ import type { XaDatabase } from '@settee/xa/internal'
 import type { Shard } from '../engine/components.ts'
 import type { DialectName, Server } from '../engine/ports.ts'
 import { badOption } from '../errors.ts'
+import { barrierTable, openOwnTable } from './own-tables.ts'
 
 export interface Branches {
   readonly resource: XaResource
@@ -83,12 +84,14 @@ function createUser(
 ): ResourceUser {
   const { answers } = limitsOf(host, {})
   const databases = new Map<Server, PostgresDatabase | MysqlDatabase>()
-  const open = ({ pool, name }: Server): PostgresDatabase | MysqlDatabase => {
-    if (dialect === 'postgres') return new PostgresDatabase(pool as PgPool, answers)
+  const open = (server: Server): PostgresDatabase | MysqlDatabase => {
+    const { pool, name } = server
+    const openTable = (): Promise<string> => openOwnTable(dialect, server, barrierTable)
+    if (dialect === 'postgres') return new PostgresDatabase(pool as PgPool, answers, openTable)
     const source = sourceBeside(pool as Mysql2Pool)
     const database = source.address?.database
     if (database === undefined) throw badOption(`the pool of ${name} must name its database`)
-    return new MysqlDatabase(source, database, answers)
+    return new MysqlDatabase(source, database, answers, openTable)
   }
   const names = servers.map(({ name }) => name)
   return {

@@ -6,8 +6,9 @@
  * its user may be unable to create another one.
  */
 import { isSetteeError, messageOf } from '@settee/kit/internal'
+import { mysqlBarrierDdl, postgresBarrierDdl } from '@settee/tx/internal/client'
 import type { DialectName, Server } from '../engine/ports.ts'
-import { badOption } from '../errors.ts'
+import { dbproxyError } from '../errors.ts'
 import { closeShardTable } from './private-tables.ts'
 
 /** @format */
@@ -18,11 +19,12 @@ export interface OwnTable {
   readonly name: string
   /** `CREATE TABLE IF NOT EXISTS` with the unqualified name. On PostgreSQL, indexes may follow. */
   ddl(dialect: DialectName): string
-  /**
-   * PostgreSQL: whether other programs use the table by its unqualified name. A view in the default
-   * schema then leads them to the same rows.
-   */
-  readonly isShared?: boolean
+}
+
+/** Holds the proof rows of XA branches. */
+export const barrierTable: OwnTable = {
+  name: 'settee_barrier',
+  ddl: (dialect) => (dialect === 'mysql' ? mysqlBarrierDdl() : postgresBarrierDdl()),
 }
 
 const namesByServer = new WeakMap<Server, Map<string, Promise<string>>>()
@@ -52,6 +54,36 @@ export function openOwnTable(
 /** Makes {@link openOwnTable} look again, because a table may have been moved or dropped. */
 export function forgetOwnTables(server: Server): void {
   namesByServer.delete(server)
+}
+
+/**
+ * PostgreSQL: moves Settee's tables out of the default schema, if a client is about to drop it.
+ * Waits for the prepared branches that have written to them.
+ * @param words the words of the client's statement, in lower case.
+ */
+export async function keepOwnTables(server: Server, words: readonly string[]): Promise<void> {
+  const schemas = await server.runQuery(
+    'SELECT pg_catalog.unnest(pg_catalog.current_schemas(false))',
+  )
+  if (!schemas.some(([name]) => words.includes(name!.toLowerCase()))) return
+  await server.runQuery(
+    exclusively(`FOR item IN SELECT relname ${defaultTablesSql} LOOP
+      ${createSchemaCode} EXECUTE pg_catalog.format('ALTER TABLE %I SET SCHEMA ${ownSchema}', item);
+      END LOOP;`),
+  )
+  await restoreOwnViews(server)
+}
+
+/** PostgreSQL: creates the views of the shared tables again, after their schema was replaced. */
+export async function restoreOwnViews(server: Server): Promise<void> {
+  const code = sharedNames.map(
+    (name) => `IF pg_catalog.to_regclass('${name}') IS NULL
+      AND pg_catalog.to_regclass('${ownSchema}.${name}') IS NOT NULL
+      AND pg_catalog.has_schema_privilege(pg_catalog.current_schema(), 'CREATE')
+      THEN ${createViewCode(name)} END IF;`,
+  )
+  await server.runQuery(exclusively(code.join('\n')))
+  forgetOwnTables(server)
 }
 
 /** Returns the qualified and quoted name, or undefined if the table does not exist. */
@@ -85,15 +117,25 @@ async function findOrCreate(
     name = await findOwnTable(dialect, server, table.name)
     if (name === undefined) {
       if (isSetteeError(cause, 'SETTEE_DBPROXY_UNAVAILABLE')) throw cause
-      throw badOption(
+      throw dbproxyError(
+        'SETTEE_DBPROXY_BAD_OPTION',
         `${server.name} has no table ${table.name}, and creating it failed (${messageOf(cause)}); ` +
-          `run this there, and let the login read and write the table:\n${ddl}`,
+          `grant the login its rights on the table after you create it there; run:\n${ddl}`,
+        { cause },
       )
     }
   }
   if (dialect === 'postgres') await closeShardTable(name, (text) => server.runQuery(text))
   return name
 }
+
+/**
+ * Applications and release 0.4.0 use these tables by their unqualified names. A view in the default
+ * schema leads them to the same rows.
+ */
+const sharedNames = ['settee_barrier', 'settee_sequence']
+const defaultTablesSql = `FROM pg_catalog.pg_class WHERE relkind = 'r' AND pg_catalog.pg_table_is_visible(oid)
+  AND relname ~ '^(${sharedNames.join('|')}|${ownSchema}_.*)$'`
 
 function findSql(name: string): string {
   return `SELECT pg_catalog.format('%I.%I', nspname, relname)
@@ -106,7 +148,7 @@ function findSql(name: string): string {
 /** Runs PL/pgSQL while no other process creates or moves one of the tables. */
 function exclusively(code: string): string {
   return `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = 10000;
-    DO $own$ DECLARE grant_sql text; BEGIN
+    DO $own$ DECLARE item text; BEGIN
       PERFORM pg_catalog.pg_advisory_xact_lock(1936028788, 3); ${code} END $own$`
 }
 
@@ -118,14 +160,14 @@ const createSchemaCode = `IF NOT EXISTS (SELECT FROM pg_catalog.pg_namespace WHE
  * privileges. It stays there if the login may not create a schema.
  */
 function createSql(table: OwnTable): string {
-  const { name, isShared } = table
+  const { name } = table
   const ddl = table.ddl('postgres').replace(/;?\s*$/, ';')
   return exclusively(`IF EXISTS (${findSql(name)}) THEN RETURN; END IF;
     IF pg_catalog.has_schema_privilege(pg_catalog.current_schema(), 'CREATE') THEN
       ${ddl}
       BEGIN
         ${createSchemaCode} ALTER TABLE ${name} SET SCHEMA ${ownSchema};
-        ${isShared === true ? createViewCode(name) : ''}
+        ${sharedNames.includes(name) ? createViewCode(name) : ''}
       EXCEPTION WHEN insufficient_privilege THEN NULL; END;
     ELSE
       ${createSchemaCode} SET LOCAL search_path = ${ownSchema}; ${ddl}
@@ -139,8 +181,8 @@ function createViewCode(name: string): string {
     `FROM pg_catalog.pg_class, pg_catalog.aclexplode(relacl)
       WHERE oid = pg_catalog.to_regclass('${relation}') AND grantee <> relowner`
   return `CREATE VIEW ${name} AS SELECT * FROM ${ownSchema}.${name};
-    FOR grant_sql IN SELECT 'REVOKE ALL ON ${name} FROM ' || ${grantee} ${grantsOf(name)}
+    FOR item IN SELECT 'REVOKE ALL ON ${name} FROM ' || ${grantee} ${grantsOf(name)}
       UNION ALL SELECT 'GRANT ' || privilege_type || ' ON ${name} TO ' || ${grantee}
         ${grantsOf(`${ownSchema}.${name}`)} ORDER BY 1 DESC
-    LOOP EXECUTE grant_sql; END LOOP;`
+    LOOP EXECUTE item; END LOOP;`
 }

@@ -11,7 +11,7 @@ import { listenPostgres } from '../../src/postgres/wire/server.ts'
 import type { ProxyOptions, ProxyPort } from '../../src/server/listener.ts'
 import { startTestCluster, type TestCluster } from './cluster.ts'
 
-export const login = { host: '127.0.0.1', user: 'app', password: 'pass wörd', database: 'shop' }
+export const login = { host: '127.0.0.1', user: 'app', password: 'pass wörd', database: 'wire' }
 
 export interface Fixture extends AsyncDisposable {
   readonly cluster: TestCluster

@@ -80,7 +80,16 @@ export class MysqlDatabase implements XaDatabase {
   /** The branches that the server had fully detached when it acknowledged their XA PREPARE. */
   readonly #detachedXids = new Set<string>()
 
-  constructor(source: MysqlSource, name: string, limit: AnswerLimit) {
+  readonly #openTable: (() => Promise<unknown>) | undefined
+
+  /** @param openTable creates `settee_barrier` if it is missing, for a caller that manages it. */
+  constructor(
+    source: MysqlSource,
+    name: string,
+    limit: AnswerLimit,
+    openTable?: () => Promise<unknown>,
+  ) {
+    this.#openTable = openTable
     this.#phaseTwoConnections = createOwnConnections(
       source,
       claimWaitMs,
@@ -112,6 +121,7 @@ export class MysqlDatabase implements XaDatabase {
     runOutside(() =>
       withSession(this.#phaseTwoConnections, async (session) => {
         await checkDetachSupport(session)
+        await this.#openTable?.()
         const sql = `SELECT 1 FROM information_schema.TABLES
           WHERE TABLE_SCHEMA = ? AND TABLE_NAME = 'settee_barrier' AND ENGINE = 'InnoDB'`
         const match = await queryCatalog(session, sql, [this.#name])

@@ -41,8 +41,14 @@ export class PostgresDatabase implements XaDatabase {
   /** The setting `role` of the connections for phase two, as a literal. */
   #role = "'none'"
 
-  /** @param applicationPool the application's pool. Only its options are used, not its connections. */
-  constructor(applicationPool: PgPool, limit: AnswerLimit) {
+  readonly #openTable: (() => Promise<string>) | undefined
+
+  /**
+   * @param applicationPool the application's pool. Only its options are used, not its connections.
+   * @param openTable returns the qualified name of `settee_barrier`, for a caller that manages it.
+   */
+  constructor(applicationPool: PgPool, limit: AnswerLimit, openTable?: () => Promise<string>) {
+    this.#openTable = openTable
     const phaseTwoPool = openLike(applicationPool, limit.firstAnswerMs, phaseTwoConnectionCount)
     this.#pool = limitPool(phaseTwoPool, limit)
     this.identity = createPostgresIdentity(this.#pool, limit.clock, () => this.ready())
@@ -55,7 +61,13 @@ export class PostgresDatabase implements XaDatabase {
    *
    * @throws SETTEE_TX_XA_UNAVAILABLE, SETTEE_TX_BARRIER_MISSING.
    */
-  readonly ready: () => Promise<string> = keepSuccess(async () => {
+  readonly ready: () => Promise<string> = async (): Promise<string> => {
+    const schema = await this.#checkServer()
+    return this.#openTable?.() ?? `${schema}.settee_barrier`
+  }
+
+  /** Resolves with the schema of the table that the search_path finds. */
+  readonly #checkServer = keepSuccess(async () => {
     const text = `SELECT current_setting('max_prepared_transactions'),
       (SELECT relnamespace::regnamespace FROM pg_class WHERE oid = to_regclass('settee_barrier')),
       quote_literal(current_setting('role'))`
@@ -66,9 +78,9 @@ export class PostgresDatabase implements XaDatabase {
         'max_prepared_transactions is 0; set it at least to max_connections, and restart PostgreSQL',
       )
     }
-    if (typeof schema !== 'string') throw tableMissing('postgres')
+    if (typeof schema !== 'string' && this.#openTable === undefined) throw tableMissing('postgres')
     this.#role = role!
-    return `${schema}.settee_barrier`
+    return schema
   })
 
   /** Only new branches wait for this, so that a refusal keeps no prepared one from ending. */

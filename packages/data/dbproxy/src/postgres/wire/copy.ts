@@ -2,7 +2,9 @@
  * COPY of sharded tables. Rows that go to the client come from a SELECT over the shards. Rows from
  * the client become INSERTs of many rows each, in one transaction.
  */
+import { isOwnName } from '../../core/own-names.ts'
 import { refuse } from '../../errors.ts'
+import { barrierTable, ownSchema } from '../../shards/own-tables.ts'
 import { postgresDialect } from '../dialect.ts'
 import { field, stringAt, stringsAt, type Fields, type Text } from '../tree.ts'
 import { binaryHeader, binaryTrailer, CopyDecoder, createLineEncoder } from './copy-format.ts'
@@ -57,11 +59,38 @@ export async function runCopy(
   const path = [stringAt(relation, 'schemaname'), stringAt(relation, 'relname')]
   const table = path.flatMap((name) => (name === undefined ? [] : quote(name))).join('.')
   const listedColumns = stringsAt(node, 'attlist') as string[]
+  if ('is_from' in node && isOwnName(path[1]!))
+    return copyIntoOwnTable(path[1]!, listedColumns, format, copyContext)
   const columns =
     listedColumns.length > 0 ? listedColumns : await findColumns(table, copyContext.session)
   if ('is_from' in node) return copyIn(table, columns, format, copyContext)
   await checkNotPartitioned(table, copyContext.session)
   return copyOut(`SELECT ${columns.map(quote).join()} FROM ONLY ${table}`, format, copyContext)
+}
+
+/**
+ * A dump has the rows of Settee's tables on its first shard. Only those of the barrier are of use
+ * in other databases, because an application may keep records there.
+ */
+async function copyIntoOwnTable(
+  name: string,
+  listedColumns: readonly string[],
+  format: CopyFormat,
+  copyContext: CopyContext,
+): Promise<WireReader> {
+  const { client, session } = copyContext
+  if (name === barrierTable.name) {
+    const sql = `SELECT oid::regclass::text FROM pg_catalog.pg_class WHERE relname = $1 AND relkind = 'r'
+      ORDER BY relnamespace::regnamespace::text <> '${ownSchema}', NOT pg_catalog.pg_table_is_visible(oid)`
+    const [row] = await queryLink(await session.linkToFirst(), sql, [name])
+    const table = row?.[0] ?? name
+    const columns = listedColumns.length > 0 ? listedColumns : await findColumns(table, session)
+    return copyIn(table, columns, format, copyContext, ' ON CONFLICT DO NOTHING')
+  }
+  start(copyContext, fromServer.copyIn, listedColumns.length, format.kind === 'binary')
+  await client.flushOutput()
+  while ((await nextData(client)) !== undefined) continue
+  return emptyResult('COPY', 0)
 }
 
 async function findColumns(table: string, session: WireSession): Promise<string[]> {
@@ -125,6 +154,7 @@ async function copyIn(
   columns: readonly string[],
   format: CopyFormat,
   copyContext: CopyContext,
+  onConflict = '',
 ): Promise<WireReader> {
   const { client, session } = copyContext
   const names = columns.map(quote).join()
@@ -137,7 +167,7 @@ async function copyIn(
     const rows = Array.from({ length: values.length / columns.length }, (_, row) =>
       columns.map((_name, at) => `$${row * columns.length + at + 1}`).join(),
     )
-    const text = `INSERT INTO ${table} (${names}) OVERRIDING SYSTEM VALUE VALUES (${rows.join('),(')})`
+    const text = `INSERT INTO ${table} (${names}) OVERRIDING SYSTEM VALUE VALUES (${rows.join('),(')})${onConflict}`
     const reader = await openResult(session, { text, values }, [])
     await forEachBatch(reader, () => {})
     count += reader.summary.count ?? 0

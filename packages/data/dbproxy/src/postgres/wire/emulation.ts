@@ -2,9 +2,10 @@
  * The statements that the proxy executes itself when they name sharded tables: cursors and COPY.
  */
 import { loadPostgresGrammar } from '@settee/sql/internal/postgres'
+import { isOwnName } from '../../core/own-names.ts'
 import { checkStatementLimits, type StatementLimits } from '../../core/statement-limits.ts'
 import type { Statement } from '../../engine/ports.ts'
-import { field, list, Text, type Fields } from '../tree.ts'
+import { field, list, stringAt, Text, type Fields } from '../tree.ts'
 import { runCopy } from './copy.ts'
 import { DeclaredCursors } from './declared-cursors.ts'
 import type { Form } from './link.ts'
@@ -72,7 +73,9 @@ export class Emulation {
     if (kind === 'FetchStmt') return this.cursors.fetch(node, form)
     if (kind === 'ClosePortalStmt') return this.cursors.close(node, statement.text)
     const session = this.#session
-    if (kind !== 'CopyStmt' || !(await session.namesShardedTable(statement.text))) return undefined
+    if (kind !== 'CopyStmt') return undefined
+    const fillsOwnTable = 'is_from' in node && isOwnName(stringAt(node, 'relation', 'relname')!)
+    if (!fillsOwnTable && !(await session.namesShardedTable(statement.text))) return undefined
     if ('is_from' in node) hooks.begin()
     const maxRowBytes = this.#limits.maxMessageBytes
     return runCopy(node, text, {

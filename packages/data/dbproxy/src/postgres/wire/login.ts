@@ -13,7 +13,11 @@ import { challenge, mechanism, type Verifier } from './scram.ts'
 
 export type StartupRequest =
   /** `settings` are passed to each server. */
-  | { readonly kind: 'session'; readonly settings: ReadonlyMap<string, string> }
+  | {
+      readonly kind: 'session'
+      readonly database: string
+      readonly settings: ReadonlyMap<string, string>
+    }
   /** `key` is the body of BackendKeyData, in hex. */
   | { readonly kind: 'cancel'; readonly key: string }
 
@@ -45,9 +49,9 @@ export async function logIn(
       return { kind: 'cancel', key: body.raw(body.remaining).toString('hex') }
     }
     if (!remainingRequests.delete(code)) {
-      const { user, settings } = readStartup(client, code, body)
+      const { user, database, settings } = readStartup(client, code, body)
       await authenticate(client, accepted, loginOptions.verifierOf(user))
-      return { kind: 'session', settings }
+      return { kind: 'session', database, settings }
     }
     if (code === requests.tls && loginOptions.hasTls) client.startTls()
     else accepted.socket.write('N')
@@ -75,7 +79,7 @@ function readStartup(
   client: ClientSocket,
   code: number,
   body: ByteReader,
-): { user: string; settings: Map<string, string> } {
+): { user: string; database: string; settings: Map<string, string> } {
   if (code >>> 16 !== 3) {
     throw sqlError('0A000', `the proxy supports protocol 3.0, not ${code >>> 16}.${code & 0xffff}`)
   }
@@ -96,6 +100,7 @@ function readStartup(
       'the proxy does not support replication connections; connect to a shard directly',
     )
   }
+  const database = settings.get('database') || user
   // The pools determine these settings.
   for (const name of ['user', 'database', 'replication', 'client_encoding']) settings.delete(name)
   if (code !== version || extensions.length > 0) {
@@ -105,7 +110,7 @@ function readStartup(
     for (const name of extensions) client.output.text(name)
     client.output.end()
   }
-  return { user, settings }
+  return { user, database, settings }
 }
 
 async function authenticate(

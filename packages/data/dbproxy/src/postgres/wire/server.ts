@@ -1,4 +1,5 @@
 /** The wire frontend for PostgreSQL clients. */
+import { defaultResourceId, type PgPool } from '@settee/drivers/internal/postgres'
 import { numberOptions } from '@settee/kit/internal'
 import { badOption } from '../../errors.ts'
 import {
@@ -11,6 +12,7 @@ import {
 } from '../../server/listener.ts'
 import { ClientConnection } from './client-connection.ts'
 import { checkDumpIsComplete } from './dump-check.ts'
+import { sqlError } from './failures.ts'
 import { logIn, type LoginOptions } from './login.ts'
 import { ClientSocket } from './client-socket.ts'
 import { createVerifiers } from './scram.ts'
@@ -18,7 +20,7 @@ import { createVerifiers } from './scram.ts'
 /**
  * Listens for PostgreSQL clients. The engine's pools must be pools of `pg`. Each client gets
  * dedicated connections, which use the settings of those pools and of the client's startup message.
- * The database name that the client sends is ignored.
+ * A client must name the database of the first shard, or the rule set.
  *
  * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_WIRE_LISTEN_FAILED.
  */
@@ -41,6 +43,7 @@ export async function listenPostgres(options: ProxyOptions): Promise<ProxyPort> 
       await byKey.get(request.key)?.cancel()
       return client.end()
     }
+    checkDatabase(options.engine, request.database)
     await checkDumpIsComplete(options.engine, request.settings)
     const sizes = { maxMessageBytes: accepted.maxMessageBytes, maxCursorBytes }
     const connection = new ClientConnection(client, options, request.settings, sizes)
@@ -57,4 +60,12 @@ export async function listenPostgres(options: ProxyOptions): Promise<ProxyPort> 
     serve(accepted, client, handler).catch((error: unknown) => client.end(error))
     return handler
   })
+}
+
+function checkDatabase({ rules, shards }: ProxyOptions['engine'], name: string): void {
+  const { options } = shards[0]!.primary.pool as PgPool
+  const shardName = defaultResourceId(options).replace(/^.*?\/\/[^/]*\//, '')
+  if (name === rules.name || name === shardName || encodeURI(name) === shardName) return
+  const message = `database "${name}" does not exist; the shards are served as "${rules.name}"`
+  throw sqlError('3D000', message)
 }

@@ -1,0 +1,3 @@
+import { testTools } from './support/tools.ts'
+
+testTools('postgres')
