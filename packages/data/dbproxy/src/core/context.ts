@@ -53,6 +53,8 @@ export interface Definitions {
   readonly database: string | undefined
   readonly aggregates: ReadonlySet<string>
   readonly views?: ReadonlySet<string>
+  /** PostgreSQL: the tables whose defaults and triggers leave `lastval()` unchanged. */
+  readonly uncounted?: ReadonlySet<string>
   /** Routines that may write. */
   readonly volatile: ReadonlySet<string>
   /** PostgreSQL: functions that are IMMUTABLE and return one value, in all their overloads. */

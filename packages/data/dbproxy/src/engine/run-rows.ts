@@ -204,7 +204,9 @@ function traitsOf(
   const isWrite =
     body.kind !== 'select' || calls.some(({ name }) => context.definitions.volatile.has(name))
   const mayAutoIncrement =
-    body.kind === 'insert' && (tableOf(context, body.table)?.kind ?? 'single') === 'single'
+    body.kind === 'insert' &&
+    (tableOf(context, body.table)?.kind ?? 'single') === 'single' &&
+    (isStateful || context.definitions.uncounted?.has(body.table.name) !== true)
   const isPlainRead = !isWrite && !body.locks && !isStateful
   const hasNoEffects =
     isPlainRead &&

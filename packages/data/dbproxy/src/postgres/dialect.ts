@@ -29,6 +29,11 @@ const isScalar = "prokind = 'f' AND NOT proretset AND provolatile <> 'v'"
 const dependsOnlyOnArguments = `pronargs > 0 AND NOT 'oid'::regtype = ANY (proargtypes)
   AND proname !~ '^(_?pg_|has_|txid_|mxid_|acl|age$|current_|row_security|(to_)?reg(?!exp))|_to_xml'`
 
+/** Selects the tables whose INSERT may call `nextval`, which has the OID 1574. */
+const countingTables = `SELECT attrelid FROM pg_catalog.pg_attribute WHERE attidentity <> ''
+  UNION SELECT adrelid FROM pg_catalog.pg_attrdef WHERE adbin::text LIKE '%:funcid 1574 %'
+  UNION SELECT tgrelid FROM pg_catalog.pg_trigger WHERE NOT tgisinternal`
+
 /**
  * Builds SQL for the names of the tables and functions that an object uses. It reads pg_depend,
  * because printing the object's definition would wait for any transaction that alters a table.
@@ -90,6 +95,8 @@ export const postgresDialect: Dialect = {
     UNION ALL SELECT 'relations', '', string_agg(DISTINCT relname::text, ' ') FROM pg_catalog.pg_class
       WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relnamespace <> 'information_schema'::regnamespace
     UNION ALL SELECT 'database', current_database(), ''
+    UNION ALL SELECT 'uncounted', relname, ' ' FROM pg_catalog.pg_class
+      WHERE oid >= 16384 AND relkind IN ('r', 'p', 'v') GROUP BY relname HAVING NOT bool_or(relkind = 'v' OR oid IN (${countingTables}))
     UNION ALL SELECT 'operator', oprname, proname::text FROM pg_catalog.pg_operator o
       JOIN pg_catalog.pg_proc p ON p.oid = oprcode WHERE oprnamespace <> 'pg_catalog'::regnamespace
     UNION ALL SELECT 'trigger', proname, min(prosrc) FROM pg_catalog.pg_proc JOIN pg_catalog.pg_language l ON l.oid = prolang

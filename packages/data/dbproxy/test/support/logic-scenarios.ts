@@ -283,6 +283,7 @@ const postgres: Scenarios = {
     'CREATE TABLE counter (id serial PRIMARY KEY, user_id int)',
     'ALTER TABLE remote ADD id serial',
     'INSERT INTO counter (user_id) VALUES (1), (101)',
+    'INSERT INTO note VALUES (1)',
     "SELECT lastval(), currval('counter_id_seq') FROM account WHERE user_id = 101",
     'INSERT INTO remote (n) VALUES (1), (2), (3)',
     'SELECT lastval()',
