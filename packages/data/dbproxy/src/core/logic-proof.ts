@@ -12,7 +12,7 @@ import type { Condition, Outline } from './outline.ts'
 import { checkViewsAndRoutines, isOnFirstShardOnly } from './plan-schema.ts'
 import { findCrossShardKeys } from './plan-unique.ts'
 import { idColumnsOf } from './route-write.ts'
-import { callsOf, isRow, readCode, type Code, type Token } from './routine-code.ts'
+import { callsOf, isRow, readCode, tokensOf, type Code, type Token } from './routine-code.ts'
 import { routeStatement } from './routing.ts'
 import type { Routing } from './statement-routing.ts'
 import { leadersOf, type Use } from './uses.ts'
@@ -120,11 +120,29 @@ function findCallProblem(
     )
     return call ? [`calls ${call}(), which could make the copies of the table differ`] : undefined
   }
-  if (isOnFirstShardOnly(owner)) return undefined
   const isNotify = ({ text, kind }: Token): boolean => kind === 'word' && text === 'notify'
-  if (calls.includes('pg_notify') || tokens.some(isNotify))
+  return findStateProblem(tokens.some(isNotify) ? [...calls, 'pg_notify'] : calls, owner, context)
+}
+
+/** Finds a call, also inside the called routines, whose state or audience is one server. */
+export function findStateProblem(
+  calls: readonly string[],
+  owner: Table | undefined,
+  { definitions, grammar }: Context,
+): Problem | undefined {
+  if (isOnFirstShardOnly(owner) || owner!.kind === 'everywhere') return undefined
+  const reached = new Set(calls)
+  for (const name of reached) {
+    const tokens = tokensOf(definitions.sources.get(name) ?? '', grammar.name)
+    for (const call of callsOf(tokens)) reached.add(call)
+    if (tokens.some(({ text, kind }) => kind === 'word' && text === 'notify'))
+      reached.add('pg_notify')
+  }
+  if (reached.has('pg_notify'))
     return ['sends a notification, but clients listen on the first shard only']
-  const call = calls.find((name) => /^(?:nextval|setval|get_lock|pg_\w*advisory\w+)$/.test(name))
+  const call = reached
+    .values()
+    .find((name) => /^(?:nextval|setval|get_lock|pg_\w*advisory\w+)$/.test(name))
   if (call === undefined || owner!.shards.length === 1) return undefined
   return [`calls ${call}(), whose state each shard has separately`]
 }

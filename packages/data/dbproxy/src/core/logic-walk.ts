@@ -5,7 +5,7 @@
 import { refuse } from '../errors.ts'
 import { tableOf } from './context.ts'
 import type { Table } from './layout.ts'
-import { proveLocal, type Problem, type ProofContext } from './logic-proof.ts'
+import { findStateProblem, proveLocal, type Problem, type ProofContext } from './logic-proof.ts'
 import type { Event, Logic, LogicByTable } from './logic.ts'
 import { leavesOf } from './outline-walk.ts'
 import type { Outline } from './outline.ts'
@@ -93,6 +93,10 @@ export class LogicWalk {
       const name = source!.toLowerCase()
       if (this.#context.definitions.shardedAccess.has(name))
         this.#refuse(subject, callProblem(name))
+      // The planner handles a direct call of a built-in function, such as a default with nextval().
+      const isRoutine = this.#context.definitions.sources.has(name)
+      const problem = isRoutine ? findStateProblem([name], owner, this.#context) : undefined
+      if (problem !== undefined) this.#refuse(subject, problem)
       return this.visit({ name, events: [] })
     }
     const proof = proveLocal(logic, owner, this.#context)

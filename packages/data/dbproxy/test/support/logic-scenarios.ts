@@ -263,6 +263,8 @@ const postgres: Scenarios = {
   ],
   'a function is found behind defaults, checks, operators, cascades and partitions': [
     refused('ALTER TABLE doc ALTER n SET DEFAULT total()', /calls total/),
+    "CREATE FUNCTION next_number() RETURNS int LANGUAGE plpgsql AS $$ BEGIN RETURN nextval('s'); END $$",
+    refused('ALTER TABLE doc ALTER n SET DEFAULT next_number()', /calls nextval/),
     refused('ALTER TABLE doc ADD CHECK (n < total())', /calls total/),
     behind('ALTER TABLE doc ADD CONSTRAINT small CHECK (n < total())'),
     refused('INSERT INTO doc VALUES (1, 1)', /constraint "small"/),
