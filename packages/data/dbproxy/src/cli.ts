@@ -18,6 +18,7 @@ that it has on the first shard.
 Related commands:
     settee dbproxy explain SQL    Show where a statement would go.
     settee dbproxy audit -- …     List the scattered and refused statements.
+    settee dbproxy check          List the unique keys that do not hold.
     settee dbproxy move           Move tables to other shards while in use.
 
 Each option is also an environment variable, which is the place for passwords
@@ -46,6 +47,19 @@ const audit: UnparsedCommand = {
 code of the command, or with 1 if no statement was seen.`,
   loadOptions: async () => (await loadAudit()).auditOptions,
   main: async (argv) => (await loadAudit()).runAudit(argv),
+}
+
+const check: UnparsedCommand = {
+  words: 'dbproxy check',
+  arguments: '--rules FILE',
+  summary:
+    'List duplicates on different shards, and constraints that cannot be kept across shards.',
+  details: `Reads every row of each table that has a unique key without its shard key, and
+changes nothing. Exits with 1 if it finds a problem.
+
+It reads the same environment variables and --config file as settee dbproxy.`,
+  loadOptions: async () => (await loadProxy()).checkHelpOptions,
+  main: async (argv) => (await loadProxy()).runKeyCheck(argv),
 }
 
 const move: UnparsedCommand = {
@@ -89,7 +103,7 @@ export const cli: ModuleCli<typeof shardingApi.methods> = {
     },
     status: { render: renderStatuses },
   },
-  commands: [proxy, explain, audit, move],
+  commands: [proxy, explain, audit, check, move],
   prepareFiles: {
     sharding: async (fields) =>
       (await import('./proxy.ts')).resolveRuleLiterals(fields) as typeof fields,

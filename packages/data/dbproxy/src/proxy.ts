@@ -2,6 +2,7 @@
 export { auditVariable } from './audit/record.ts'
 export { readAudit, renderAudit, verdicts } from './audit/report.ts'
 export { explain } from './engine/explain.ts'
+export { runCheck } from './server/run-check.ts'
 export { runMove } from './server/run-move.ts'
 export { findRules, resolveRuleLiterals } from './client/load-rules.ts'
 export { createProxyApp } from './server/app.ts'

@@ -1,5 +1,5 @@
 /**
- * `settee dbproxy`, with `explain` and `move`. All three read the same settings, so that one file or
+ * `settee dbproxy`, with `explain`, `check` and `move`. All read the same settings, so that one file or
  * environment serves them all.
  */
 import { createControlPlaneAddresses, openAdmission, processSettings } from '@settee/boot/internal'
@@ -9,7 +9,7 @@ import { readToken } from '@settee/boot/internal/token-files'
 import { parseConfig, readTextFile, systemClock } from '@settee/kit/internal'
 import type { Config, ConfigSchema } from '@settee/kit/internal'
 import { createProxyApp, dialectOf, explain, findRules } from '../proxy.ts'
-import { loadDialect, proxySettings, runMove, type ProxySettings } from '../proxy.ts'
+import { loadDialect, proxySettings, runCheck, runMove, type ProxySettings } from '../proxy.ts'
 
 const { rules, shards, replicas } = proxySettings
 const configFile = {
@@ -32,12 +32,13 @@ const moveOptions = {
   status: booleanOption('Show the progress, and change nothing.'),
 }
 
-/** The options that matter for each command. Both also accept all other settings of the proxy. */
+/** The options that matter for each command. They also accept all other settings of the proxy. */
 export const explainHelpOptions: ConfigSchema = {
   rules,
   ...explainOptions,
   url: processSettings.url,
 }
+export const checkHelpOptions: ConfigSchema = { rules, shards, replicas }
 export const moveHelpOptions: ConfigSchema = { rules, shards, replicas, ...moveOptions }
 
 export function listProxyOptions(): ConfigSchema {
@@ -47,7 +48,7 @@ export function listProxyOptions(): ConfigSchema {
 export async function runProxy(argv: readonly string[]): Promise<void> {
   if (argv[0]?.startsWith('-') === false) {
     throw usageError(
-      'settee dbproxy takes options, or one of explain, audit and move; see its --help',
+      'settee dbproxy takes options, or one of explain, audit, check and move; see its --help',
     )
   }
   await runUntilStopped(createProxyApp(), argv.map(expandFlag), printReadyMessage)
@@ -124,6 +125,14 @@ function markPosition(text: string, position: number): string {
   const before = text.slice(0, position - 1).split('\n')
   const line = text.split('\n')[before.length - 1]
   return `${line}\n${before.at(-1)!.replaceAll(/[^\t]/gu, ' ')}^`
+}
+
+export async function runKeyCheck(argv: readonly string[]): Promise<void> {
+  const { settings, positional, loadRules } = await readSettings({}, argv)
+  if (positional.length > 0) throw usageError('usage: settee dbproxy check --rules FILE')
+  if (await runCheck(await loadRules(), settings, print))
+    print('All unique keys hold across shards.')
+  else process.exitCode = 1
 }
 
 export async function runMoveStep(argv: readonly string[]): Promise<void> {

@@ -5,6 +5,7 @@
 import { refuse } from '../errors.ts'
 import { codeOf } from './constraints.ts'
 import { isAggregate, tableOf, type Context, type TableFacts } from './context.ts'
+import { findColumnKeys } from './key-definitions.ts'
 import { leavesOf, queriesIn } from './outline-walk.ts'
 import type { Change, ColumnName, Condition, Outline, Query, Source } from './outline.ts'
 import type { WritePlan } from './write-plan.ts'
@@ -129,7 +130,7 @@ function isOrdered({ from, outputs, orderBy, groupBy }: Query, context: Context)
   const facts = from.length === 1 ? factsOf(from[0]!, context) : undefined
   const isRequired = (name: string): boolean =>
     facts!.columns.some((one) => one.name === name && one.isRequired === true)
-  return (facts?.uniqueKeys ?? []).some(({ columns }) =>
+  return findColumnKeys(facts?.uniqueKeys ?? []).some((columns) =>
     columns.every((column) => isRequired(column) && isSorted({ table: undefined, column })),
   )
 }
@@ -179,8 +180,7 @@ function conjunctsOf(condition: Condition): Condition[] {
 /** The sets of columns that determine one row. Values from the statement need none. */
 function keysOf(source: Source, context: Context): (readonly string[])[] {
   if (source.kind === 'opaque') return source.queries.some(readsTables) ? [] : [[]]
-  if (source.kind !== 'derived')
-    return (factsOf(source, context)?.uniqueKeys ?? []).map(({ columns }) => columns)
+  if (source.kind !== 'derived') return findColumnKeys(factsOf(source, context)?.uniqueKeys ?? [])
   const { query } = source
   const { outputs, groupBy, calls } = query
   const isOneRow = groupBy === undefined && calls.some(({ name }) => isAggregate(context, name))

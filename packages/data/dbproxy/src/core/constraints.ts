@@ -1,15 +1,6 @@
-/**
- * The triggers, foreign keys and unique keys that act on a write, read from the database catalog.
- */
+/** The triggers and foreign keys that act on a write, read from the database catalog. */
 
 type Row = readonly (string | null)[]
-
-export interface UniqueKey {
-  readonly name: string
-  readonly isPrimary: boolean
-  /** In lower case. */
-  readonly columns: readonly string[]
-}
 
 /** One column of a foreign key with a referential action. Names are in lower case. */
 export interface Cascade {
@@ -26,8 +17,6 @@ type Action = 'cascade' | 'set null' | 'set default' | 'restrict' | 'no action'
 export interface Constraints {
   /** MySQL only. */
   readonly hasTriggers: boolean
-  /** Only keys on whole columns that cover all rows: no expression or partial indexes. */
-  readonly uniqueKeys: readonly UniqueKey[]
   /**
    * The cascades of all tables, not only of this table, because one cascade can trigger another.
    */
@@ -35,22 +24,10 @@ export interface Constraints {
 }
 
 /**
- * @param rows of kind, name and detail: `trigger` and its table; `unique` or
- *   `primary`, the index, and one of its columns (none for an expression); `cascade`, its table,
+ * @param rows of kind, name and detail: `trigger` and its table; `cascade`, its table,
  *   and the other fields of a {@link Cascade} as a JSON array.
  */
 export function readConstraints(table: string, rows: readonly Row[]): Constraints {
-  const keys = Map.groupBy(
-    rows.filter(([kind]) => kind === 'unique' || kind === 'primary'),
-    ([, name]) => name!,
-  )
-  const uniqueKeys = [...keys]
-    .filter(([, keyRows]) => keyRows.every(([, , column]) => column !== null))
-    .map(([name, keyRows]) => ({
-      name,
-      isPrimary: keyRows[0]![0] === 'primary',
-      columns: [...new Set(keyRows.map(([, , column]) => column!.toLowerCase()))],
-    }))
   const hasTriggers = rows.some(
     ([kind, name]) => kind === 'trigger' && name!.toLowerCase() === table.toLowerCase(),
   )
@@ -61,7 +38,7 @@ export function readConstraints(table: string, rows: readonly Row[]): Constraint
       const [column, parent, parentColumn, onUpdate, onDelete] = fields
       return { table: name!.toLowerCase(), column, parent, parentColumn, onUpdate, onDelete }
     })
-  return { hasTriggers, uniqueKeys, cascades }
+  return { hasTriggers, cascades }
 }
 
 /** Replaces comments, string literals and identifier quotes with spaces. */

@@ -5,6 +5,7 @@
 import type { Constraints } from './constraints.ts'
 import type { Layout, Table } from './layout.ts'
 import type { TableName } from './ranges.ts'
+import type { UniqueKey } from './key-definitions.ts'
 
 export interface ColumnFacts {
   /** In lower case. */
@@ -33,6 +34,10 @@ export interface ColumnFacts {
 
 export interface TableFacts extends Constraints {
   readonly columns: readonly ColumnFacts[]
+  /** Read only for broadcast tables, and for tables whose keys Settee keeps across shards. */
+  readonly uniqueKeys: readonly UniqueKey[]
+  /** The columns that triggers may assign. Set only for a table with triggers and cross-shard keys. */
+  readonly triggerColumns?: readonly string[] | undefined
   /** False when tables of this name in several schemas have their columns in different orders. */
   readonly isOrderKnown: boolean
   /** The name of the shard key column in its original case. */

@@ -10,11 +10,11 @@ import type { Table } from './layout.ts'
 import type { Logic } from './logic.ts'
 import type { Condition, Outline } from './outline.ts'
 import { checkViewsAndRoutines, isOnFirstShardOnly } from './plan-schema.ts'
-import { findCrossShardKeys } from './plan-unique.ts'
 import { idColumnsOf } from './route-write.ts'
 import { callsOf, isRow, readCode, tokensOf, type Code, type Token } from './routine-code.ts'
 import { routeStatement } from './routing.ts'
 import type { Routing } from './statement-routing.ts'
+import { findCrossShardKeys } from './unique-keys.ts'
 import { leadersOf, type Use } from './uses.ts'
 import { differsByShard, isTimeFunction } from './write-checks.ts'
 
@@ -86,10 +86,6 @@ function findCodeProblem(
     return [`may replace the row, and with it "${owner.key}"`, 'assign single columns of NEW']
   if (assigned.includes(key))
     return [`sets "${owner.key}" after the shard of the row has been chosen`]
-  const uniqueColumns = findCrossShardKeys(owner, context).flatMap(({ columns }) => columns)
-  const column = assigned.find((one) => uniqueColumns.includes(one))
-  if (column !== undefined)
-    return [`sets "${column}" after it has been checked for duplicates on the other shards`]
   // In MySQL, a variable hides a column of the same name.
   const variable = tokens.find(
     ({ text }, at) =>

@@ -217,6 +217,8 @@ export interface UpdateParts {
   /** The value of each assignment. Undefined for an assignment to several columns. */
   readonly values: readonly (Range | undefined)[]
   readonly isIgnore: boolean
+  /** Set for PostgreSQL. */
+  readonly hasReturning?: boolean
 }
 
 export interface Change {
@@ -269,6 +271,8 @@ export interface Insert {
   readonly assignments: readonly Assignment[]
   /** MySQL's REPLACE, which deletes conflicting rows. */
   readonly replaces: boolean
+  /** Set for PostgreSQL. */
+  readonly hasReturning?: boolean
 }
 
 export type TransactionAction = 'begin' | 'commit' | 'rollback' | 'savepoint' | 'release' | 'back'

@@ -8,7 +8,9 @@ import type { Execution } from './execution.ts'
 import { readInteger } from './keys.ts'
 import type { Table } from './layout.ts'
 import type { Insert } from './outline.ts'
-import { columnsOf, idColumnsOf, keysToLookUp, sequenceColumnsOf } from './route-write.ts'
+import { checkOfInsert, locateSelected } from './plan-insert-keys.ts'
+import { returnAddresses } from './plan-unique.ts'
+import { columnsOf, idColumnsOf, sequenceColumnsOf } from './route-write.ts'
 import { findShard, isBlankId } from './routing.ts'
 import type { Routing } from './statement-routing.ts'
 import type { IdDemand, WritePlan, Writes } from './write-plan.ts'
@@ -28,9 +30,18 @@ export function planInsertSelect(
   const shards = isBroadcast
     ? table!.shards
     : shardsOf(insert, routing, execution, findScatterShards)
-  const parts = shards.map((shard) => ({ shard, sql: execution.sql }))
-  const writes = { kind: 'write', parts, isBroadcast, usesTime } as const
-  return table === undefined ? writes : skipExplicitIds(insert, table, execution, writes)
+  const { sql, outline, context } = execution
+  const isMysql = context.grammar.name === 'mysql'
+  const check = table && checkOfInsert(insert, table, [], execution)
+  const statement =
+    check && !isMysql
+      ? compose(sql, outline, returnAddresses({ start: 0, end: outline.end }, check))
+      : sql
+  const parts = shards.map((shard) => ({ shard, sql: statement }))
+  const writes = { kind: 'write', parts, isBroadcast, usesTime, check } as const
+  if (table === undefined) return writes
+  const next = (located: Writes): WritePlan => skipExplicitIds(insert, table, execution, located)
+  return check && isMysql ? locateSelected(insert, writes, execution, next) : next(writes)
 }
 
 export function refuseAutoIncrement(
@@ -58,14 +69,10 @@ function checkSelect(insert: Insert, table: Table, { context, outline, read }: E
     if (at < 0 || (explicitValue !== undefined && isBlankId(explicitValue, read)))
       throw refuseAutoIncrement(insert, table, column)
   }
-  const keys = keysToLookUp(insert, table, context)
-  const isUpsert = insert.conflict?.includes(table.key?.toLowerCase() ?? '') === false
   // A SELECT that reads no table is only a small list of values. The refusal below makes the engine
-  // rewrite it as VALUES, whose ids and unique keys can be checked.
+  // rewrite it as VALUES, whose ids can be checked.
   const isValueList = context.grammar.name === 'postgres' && outline.tables.length === 1
-  if (
-    keys.length > 0 ? isUpsert || isValueList : isValueList && sequenceColumnsOf(table).length > 0
-  )
+  if (isValueList && sequenceColumnsOf(table).length > 0)
     throw refuse(start, `a conflicting row of "${name}" could be on another shard`, valuesRemedy)
   const queries = [select, ...insert.rest.with.map(({ query }) => query)]
   if (table.kind === 'everywhere' && table.shards.length > 1 && queries.some((one) => one.hasLimit))

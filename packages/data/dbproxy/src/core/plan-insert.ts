@@ -7,10 +7,11 @@ import { readInteger } from './keys.ts'
 import type { Table } from './layout.ts'
 import { findWrittenShard, type KeyedTable } from './narrow.ts'
 import type { Insert, InsertRow, Operand } from './outline.ts'
+import { checkOfInsert, locateValues, type StoredValueOf } from './plan-insert-keys.ts'
 import { refuseAutoIncrement, planInsertSelect } from './plan-insert-select.ts'
-import { asStoredValue, planClaims, type Claim } from './plan-unique.ts'
+import { asStoredValue, returnAddresses } from './plan-unique.ts'
 import type { Range } from './ranges.ts'
-import { columnsOf, idColumnsOf, keyedTableOf, keysToLookUp, movesRowError } from './route-write.ts'
+import { columnsOf, idColumnsOf, keyedTableOf, movesRowError } from './route-write.ts'
 import { findShard } from './routing.ts'
 import type { Routing } from './statement-routing.ts'
 import {
@@ -187,67 +188,51 @@ function planRows(
       const keyShard = findWrittenShard(value.operand, keyedTableOf(table, context), read)
       if (shards.some((shard) => shard !== keyShard)) throw movesRowError(start, table)
     }
+    const generatedColumns = filledColumns
+      .filter((one) => one.ids.size === insert.rows.length)
+      .map(({ column }) => column.toLowerCase())
+    const check = checkOfInsert(insert, table, generatedColumns, execution)
+    const isMysql = context.grammar.name === 'mysql'
     const parts = [...rowsByShard]
-      .map(([shard, rows]) => ({
-        shard,
-        rows,
-        sql: compose(sql, outline, buildInsertSql(insert, rows, filledColumns, execution)),
-      }))
+      .map(([shard, rows]) => {
+        const text = buildInsertSql(insert, rows, filledColumns, execution)
+        const statement = check && !isMysql ? returnAddresses(text, check) : text
+        return { shard, rows, sql: compose(sql, outline, statement) }
+      })
       .toSorted((a, b) => a.shard - b.shard)
-    const claims = claimsOf(insert, rowsByShard, filledColumns, execution)
-    const isUpsert = insert.mayConflict || insert.replaces
     const { isBroadcast, usesTime } = routing
-    const write = { kind: 'write', parts, isBroadcast, usesTime } as const
-    return planClaims({ table, target: insert.target, claims, isUpsert }, execution, write)
+    const writes = { kind: 'write', parts, isBroadcast, usesTime, check } as const
+    if (check === undefined || !isMysql) return writes
+    return locateValues(
+      insert,
+      writes,
+      findStoredValues(insert, filledColumns, execution),
+      execution,
+    )
   }
   if (demands.length === 0) return fill([])
   const usesLastId = outline.calls.some(({ name }) => name === 'last_insert_id')
   return { kind: 'ids', demands, mayConflict: insert.mayConflict, usesLastId, fill }
 }
 
-/**
- * Returns the unique key values that the rows will store. Generated, random and NULL values cannot
- * conflict, and are omitted.
- */
-function claimsOf(
+/** A NULL counts as unknown, because it identifies no row. */
+function findStoredValues(
   insert: Insert,
-  rowsByShard: ReadonlyMap<number, readonly number[]>,
   filledColumns: readonly FilledColumn[],
   execution: Execution,
-): Claim[] {
+): StoredValueOf {
   const { context, read } = execution
   const table = tableOf(context, insert.table)!
   const columns = columnsOf(insert, table, context)
   const isSelfContained = createSelfContainedTest(insert, execution)
-  const claims: Claim[] = []
-  for (const key of keysToLookUp(insert, table, context)) {
-    const columnIndexes = key.columns.map((column) => columns.indexOf(column))
-    const ids = filledColumns.filter(({ column }) => key.columns.includes(column.toLowerCase()))
-    if (key.columns.includes('')) {
-      const reason = `the conflicting row of "${table.name}" could be on another shard`
-      throw refuse(
-        insert.table.start,
-        reason,
-        `add "${table.key}" to the unique key and to ON CONFLICT`,
-      )
-    }
-    for (const [shard, rows] of rowsByShard) {
-      for (const row of rows.filter((index) => !ids.some((one) => one.ids.has(index)))) {
-        const values = columnIndexes.map((at) => insert.rows[row]!.values[at])
-        if (!values.every((one): one is Value => one?.isDefault === false && isSelfContained(one)))
-          continue
-        const evaluated = values.map(({ operand }) => operand && read(operand, 'text'))
-        if (evaluated.includes(null)) continue
-        const areScalars = evaluated.every((one) => one !== undefined && typeof one !== 'object')
-        const identity = areScalars ? JSON.stringify(evaluated.map(String)) : undefined
-        const storedValues = values.map((one, at) =>
-          asStoredValue(one, table, key.columns[at]!, context),
-        )
-        claims.push({ key, shard, values: storedValues, identity })
-      }
-    }
+  return (row, column) => {
+    const id = filledColumns.find((one) => one.column.toLowerCase() === column)?.ids.get(row)
+    if (id !== undefined) return id.includes('-') ? uuidLiteral(id, column, table, context) : id
+    const value = insert.rows[row]!.values[columns.indexOf(column)]
+    if (value?.isDefault !== false || !isSelfContained(value)) return undefined
+    if (value.operand !== undefined && read(value.operand, 'text') === null) return undefined
+    return asStoredValue(value, table, column, context)
   }
-  return claims
 }
 
 interface FilledColumn {

@@ -1,59 +1,31 @@
 /**
- * A unique key that lacks the shard key is enforced only within each shard. Before a write stores a
- * value of such a key, the engine checks that no other shard has that value.
+ * Plans how the engine finds the rows that a write has stored, so that it can claim their values of
+ * cross-shard keys. PostgreSQL returns the address of each row. MySQL has no RETURNING, so the rows
+ * are selected by values that the statement is known to store.
  */
 import { refuse } from '../errors.ts'
 import { commas, compose, type Piece } from './compose.ts'
-import type { UniqueKey } from './constraints.ts'
 import type { Context } from './context.ts'
 import type { Execution } from './execution.ts'
 import type { Table } from './layout.ts'
 import type { Expression } from './outline.ts'
 import type { Range } from './ranges.ts'
-import { chunksOf, type WritePlan } from './write-plan.ts'
+import type { KeyPart, UniqueKey } from './key-definitions.ts'
+import { isSetByTrigger, keyCellsSql, literalSql } from './unique-keys.ts'
+import { chunksOf, type KeyCheck, type WritePart } from './write-plan.ts'
 
-/** The values that a row is about to store in one unique key. */
-export interface Claim {
-  readonly key: UniqueKey
-  readonly shard: number
-  readonly values: readonly Piece[]
-  /**
-   * A string that is equal for equal values. Undefined if only the server can evaluate the values.
-   */
-  readonly identity: string | undefined
-}
+/** The maximum number of rows that one condition names, because a server's stack is limited. */
+export const rowsPerQuery = 500
 
-export interface Claims {
-  readonly table: Table
-  /** The range of the table name in the statement. */
-  readonly target: Range
-  readonly claims: readonly Claim[]
-  /**
-   * Whether the statement would skip, update or replace an existing row with the same values,
-   * instead of failing.
-   */
-  readonly isUpsert: boolean
-}
+/** A column by which written rows can be found. */
+export type Locator = Pick<KeyPart, 'sql' | 'kind'> & { readonly column: string }
 
 /**
- * The maximum number of claims per query. PostgreSQL processes a list of rows recursively, and its
- * stack is limited.
- */
-const claimsPerQuery = 500
-
-/** The unique keys that a single shard cannot enforce. */
-export function findCrossShardKeys(table: Table, context: Context): readonly UniqueKey[] {
-  if (table.key === undefined || table.shards.length === 1 || table.isUniquePerShard) return []
-  const key = table.key.toLowerCase()
-  return context.factsOf(table)?.uniqueKeys.filter(({ columns }) => !columns.includes(key)) ?? []
-}
-
-/**
- * Returns SQL for the value as its column would store it. For example, 1.26 is a duplicate of 1.3
- * in a DECIMAL(5,1).
+ * Returns SQL for the value as its column would store it. For example, 1.26 is stored as 1.3 in a
+ * DECIMAL(5,1).
  */
 export function asStoredValue(
-  value: Expression,
+  value: Expression | string,
   table: Table,
   column: string,
   context: Context,
@@ -62,7 +34,7 @@ export function asStoredValue(
   const [before, after] = facts?.storedSql?.split('%s') ?? []
   if (before !== undefined && after !== undefined) return [before, '(', value, ')', after]
   // A number is put in quotes, so that it takes the type of the column that it is compared with.
-  const { operand } = value
+  const operand = typeof value === 'string' ? undefined : value.operand
   return operand?.kind === 'number' && !operand.cast ? `'${operand.text}'` : ['(', value, ')']
 }
 
@@ -71,61 +43,91 @@ export function quoteColumn(table: Table, column: string, context: Context): str
   return context.grammar.quote(facts?.exactName ?? column)
 }
 
-export function planClaims(claimSet: Claims, execution: Execution, write: WritePlan): WritePlan {
-  const { table, target, claims, isUpsert } = claimSet
-  const { sql, outline, context } = execution
-  const shardByValue = new Map<string, number>()
-  for (const { key, shard, identity } of claims) {
-    if (identity === undefined) continue
-    const name = `${key.name} ${identity}`
-    if ((shardByValue.get(name) ?? shard) !== shard) throw duplicateKeyError(claimSet, key, context)
-    shardByValue.set(name, shard)
-  }
-  const queries = [...Map.groupBy(claims, ({ key }) => key)].flatMap(([key, keyClaims]) => {
-    const columns = key.columns.map((column) => quoteColumn(table, column, context)).join(', ')
-    return table.shards.flatMap((shard) => {
-      const foreignClaims = keyClaims.filter((claim) => claim.shard !== shard)
-      return chunksOf(foreignClaims, claimsPerQuery).map((chunk) => {
-        const rows = commas(chunk.map(({ values }) => ['(', commas(values), ')']))
-        const text = ['SELECT 1 FROM ', target, ` WHERE (${columns}) IN (`, rows, ') LIMIT 1']
-        return { key, shard, sql: compose(sql, outline, text) }
-      })
-    })
-  })
-  if (queries.length === 0) return write
-  return {
-    kind: 'lookup',
-    queries,
-    locks: false,
-    next(results) {
-      const conflictingQuery = queries.find((_, at) => results[at]!.length > 0)
-      if (conflictingQuery === undefined) return write
-      throw duplicateKeyError({ table, target, isUpsert }, conflictingQuery.key, context)
-    },
-  }
+/** PostgreSQL: makes a statement return the address of each row, in two hidden columns. */
+export function returnAddresses(statement: Piece, { hasReturning }: KeyCheck, alias = ''): Piece {
+  return [
+    statement,
+    hasReturning === true ? '\n, ' : '\nRETURNING ',
+    `${alias}tableoid, ${alias}ctid`,
+  ]
 }
 
-/** Builds the error in the server's format, so that an ORM recognizes it as a duplicate key. */
-function duplicateKeyError(
-  { table, target, isUpsert }: Omit<Claims, 'claims'>,
-  { name, columns }: UniqueKey,
-  { grammar }: Context,
-): Error {
-  const reason = `a row of "${table.name}" on another shard has the same ${columns.map((one) => `"${one}"`).join(', ')}`
-  if (isUpsert) {
-    const remedy = `pass the "${table.key}" of that row, or add "${table.key}" to the unique key`
-    return refuse(target.start, reason, remedy)
-  }
-  if (grammar.name === 'mysql') {
-    const sqlMessage = `Duplicate entry for key '${table.name}.${name}': ${reason}`
-    const fields = { code: 'ER_DUP_ENTRY', errno: 1062, sqlState: '23000', sqlMessage }
-    return Object.assign(new Error(sqlMessage), fields)
-  }
-  return Object.assign(new Error(`duplicate key value violates unique constraint "${name}"`), {
-    severity: 'ERROR',
-    code: '23505',
-    constraint: name,
-    table: table.name,
-    detail: `Key (${columns.join(', ')})=(…) already exists on another shard.`,
-  })
+/**
+ * MySQL: the columns that identify a row best, among those whose stored value is known: the primary
+ * key, or else the shard key and the known parts of all keys. They may match additional rows.
+ * @throws SETTEE_DBPROXY_REFUSED if no value is known.
+ */
+export function chooseLocators(
+  { table, start }: Pick<KeyCheck, 'table' | 'start'>,
+  isKnown: (column: string) => boolean,
+  context: Context,
+): Locator[] {
+  const facts = context.factsOf(table)!
+  const isUsable = (part: Partial<KeyPart>): part is Locator =>
+    part.column !== undefined &&
+    part.isGenerated !== true &&
+    !facts.columns.some(({ name, hasOnUpdateTime }) => hasOnUpdateTime && name === part.column) &&
+    isKnown(part.column) &&
+    !isSetByTrigger(facts, part.column)
+  const primaryParts = facts.uniqueKeys.find(({ isPrimary }) => isPrimary)?.parts
+  const column = table.key!.toLowerCase()
+  const isBinary = facts.columns.some((one) => one.name === column && one.isBinaryUuid)
+  const kind = isBinary ? 'bytes' : table.type === 'integer' ? 'integer' : 'printed'
+  const shardKey: Locator = { column, sql: quoteColumn(table, column, context), kind }
+  const candidates = primaryParts?.every(isUsable)
+    ? primaryParts
+    : [
+        shardKey,
+        ...facts.uniqueKeys.flatMap(({ parts }) => parts).filter((one) => one.kind !== 'printed'),
+      ]
+  const locators = new Map(candidates.filter(isUsable).map((one) => [one.column, one]))
+  if (locators.size > 0) return [...locators.values()]
+  throw refuse(
+    start,
+    `the changed rows of "${table.name}" cannot be found again to check their unique keys`,
+    'add a primary key, and pass its value as a parameter or leave it unchanged',
+  )
+}
+
+/** MySQL: a select list that prints the value of each locator as a literal. */
+export function locatorCells(
+  locators: readonly Locator[],
+  valueOf: (locator: Locator) => Piece,
+): Piece {
+  return commas(locators.map((one) => literalSql('mysql', one.kind, valueOf(one))))
+}
+
+/** MySQL: the condition for a row whose columns have these values. */
+export function locate(
+  columns: readonly Pick<Locator, 'sql'>[],
+  values: readonly (Piece | null | undefined)[],
+): Piece {
+  return columns.map(({ sql }, at) => [at === 0 ? '' : ' AND ', sql, ' <=> ', values[at] ?? 'NULL'])
+}
+
+export function anyOf(conditions: readonly Piece[]): Piece {
+  return conditions.map((condition, at) => [at === 0 ? '' : ' OR ', condition])
+}
+
+/** MySQL: the queries that read the keys of the rows that satisfy one of the conditions. */
+export function readRowsWhere(
+  { keys, target }: KeyCheck,
+  conditions: readonly Piece[],
+  { sql, outline }: Execution,
+): NonNullable<WritePart['readBack']>[number] {
+  const select = `SELECT ${keyCellsSql('mysql', keys)} FROM ${target} WHERE `
+  return chunksOf(conditions, rowsPerQuery).map((chunk) =>
+    compose(sql, outline, [select, anyOf(chunk)]),
+  )
+}
+
+export function keyCheckOf(
+  table: Table,
+  target: Range,
+  keys: readonly UniqueKey[],
+  { sql, context }: Execution,
+): KeyCheck {
+  const hasTriggers = context.factsOf(table)!.triggerColumns !== undefined
+  const text = sql.text.slice(target.start, target.end)
+  return { table, start: target.start, target: text, keys, hasTriggers, upsertKeys: [] }
 }

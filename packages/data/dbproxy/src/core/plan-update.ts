@@ -1,25 +1,30 @@
 /**
  * Plans an UPDATE that sets a unique column or the shard key, as ORMs do when they save a whole
- * row. Each shard first locks the matching rows and returns their new values. The UPDATE then runs
- * on the shards with matches, provided that no row would have to move and no unique value exists on
- * another shard.
+ * row. Each shard first locks the matching rows, and returns their new shard keys and their old
+ * unique values. The UPDATE then runs on the shards with matches, unless a row would have to move.
  */
+import { refuse } from '../errors.ts'
 import { commas, compose, isWithin, type Piece } from './compose.ts'
-import type { UniqueKey } from './constraints.ts'
-import type { Context } from './context.ts'
 import type { Execution } from './execution.ts'
 import { findWrittenShard } from './narrow.ts'
 import type { Assignment, Change, Expression, UpdateParts } from './outline.ts'
 import { wordsIn } from './plan-schema.ts'
-import { asStoredValue, planClaims, quoteColumn, type Claim } from './plan-unique.ts'
+import { asStoredValue, chooseLocators, keyCheckOf, locate, locatorCells } from './plan-unique.ts'
+import { readRowsWhere, returnAddresses } from './plan-unique.ts'
 import { keyedTableOf, movesRowError } from './route-write.ts'
 import type { CheckedUpdate, Routing } from './statement-routing.ts'
-import {
-  asKeyText,
-  createRepeatabilityTest,
-  type LookupResult,
-  type WritePlan,
-} from './write-plan.ts'
+import { checkSupported, keyCellsSql } from './unique-keys.ts'
+import { differsByShard } from './write-checks.ts'
+import { asKeyText, createRepeatabilityTest } from './write-plan.ts'
+import type { KeyCheck, LookupResult, WritePart, WritePlan } from './write-plan.ts'
+
+/** What the unique keys add to the locking query, and to the part of each shard. */
+interface KeySteps {
+  readonly check: KeyCheck
+  readonly cells: readonly Piece[]
+  /** @param rows the cells of each locked row. */
+  partOf(rows: LookupResult): Partial<WritePart>
+}
 
 export function planUpdate(
   change: Change,
@@ -29,37 +34,28 @@ export function planUpdate(
 ): WritePlan {
   const { sql, outline, context, read } = execution
   const update = routing.checkedUpdate!
-  const { table, start, assignments } = update
+  const { table, alias, start, assignments } = update
   const [writtenKey, secondWrittenKey] = routing.writtenKeys
   if (secondWrittenKey !== undefined)
     throw movesRowError(secondWrittenKey.start, secondWrittenKey.keyedTable.table)
   const parts = change.parts()
-  const valueOf = (one: Assignment): Expression | undefined =>
-    repeatableValue(one, change, parts, execution)
-  const findAssignment = (column: string): Assignment | undefined =>
-    assignments.findLast((one) => one.column.column === column)
   const keyedTable = keyedTableOf(table, context)
   const keyShard = writtenKey && findWrittenShard(writtenKey.operand, keyedTable, read)
   const key =
     writtenKey && typeof keyShard !== 'number'
-      ? findAssignment(table.key!.toLowerCase())
+      ? assignments.findLast((one) => one.column.column === table.key!.toLowerCase())
       : undefined
-  const newKey = key && valueOf(key)
+  const newKey = key && repeatableValue(key, change, parts, execution)
   if (key !== undefined && newKey === undefined) throw movesRowError(key.start, table)
-  const uniqueKeys = update.uniqueKeys.filter(({ columns }) =>
-    columns.map(findAssignment).every((one) => one === undefined || valueOf(one) !== undefined),
-  )
-  const columns = [...new Set(uniqueKeys.flatMap((one) => one.columns))]
-  const values = columns.map((column) => {
-    const assignment = findAssignment(column)
-    return { column, value: assignment && valueOf(assignment) }
-  })
+  const steps =
+    update.uniqueKeys.length > 0 ? planKeys(change, update, parts, execution) : undefined
   const firstCell = newKey === undefined ? '1' : asKeyText(newKey, keyedTable, context)
-  const lookupSql = compose(
-    sql,
-    outline,
-    buildLockingQuery(update, parts, firstCell, values, context),
-  )
+  const { quote, name } = context.grammar
+  const lookupSql = compose(sql, outline, [
+    [parts.head, 'SELECT ', commas([firstCell, ...(steps?.cells ?? [])])],
+    [' FROM ', commas(parts.tables), ' ', parts.where ?? ''],
+    name === 'mysql' ? ' FOR UPDATE' : ` FOR NO KEY UPDATE OF ${quote(alias)}`,
+  ])
 
   const next = (results: readonly LookupResult[]): WritePlan => {
     const shardResults = shards.map((shard, at) => ({ shard, rows: results[at]! }))
@@ -74,44 +70,84 @@ export function planUpdate(
     const targets = matchingResults.length > 0 ? matchingResults : shardResults.slice(0, 1)
     const writes = targets.map(({ shard, rows }) => {
       const isSafe = writtenKey === undefined || keyShard === shard
-      return { shard, sql, ...(!isSafe && { maxCount: rows.length }) }
+      const keyPart = steps?.partOf(rows.map((row) => row.slice(1)))
+      return { shard, sql, ...keyPart, ...(!isSafe && { maxCount: rows.length }) }
     })
-    const claims = matchingResults.flatMap(({ shard, rows }) =>
-      rows.flatMap((row) =>
-        claimsOf(row, columns, uniqueKeys, execution).map((one) => ({ ...one, shard })),
-      ),
-    )
-    const target = parts.names.find((range) => isWithin({ start }, range))!
     const { usesTime } = routing
-    const write = { kind: 'write', parts: writes, isBroadcast: false, usesTime } as const
-    return planClaims({ table, target, claims, isUpsert: parts.isIgnore }, execution, write)
+    return { kind: 'write', parts: writes, isBroadcast: false, usesTime, check: steps?.check }
   }
   const queries = shards.map((shard) => ({ shard, sql: lookupSql }))
   return { kind: 'lookup', queries, locks: true, next }
 }
 
-/**
- * Builds a query that locks each matching row, and returns `firstCell` followed by the old and the
- * new text of each column.
- */
-function buildLockingQuery(
-  { table, alias }: CheckedUpdate,
+function planKeys(
+  change: Change,
+  { table, alias, start, assignments, uniqueKeys: keys }: CheckedUpdate,
   parts: UpdateParts,
-  firstCell: Piece,
-  values: readonly { readonly column: string; readonly value: Expression | undefined }[],
-  context: Context,
-): Piece {
+  execution: Execution,
+): KeySteps {
+  const { sql, outline, context } = execution
   const { quote, name } = context.grammar
-  const cells = values.flatMap(({ column, value }) => {
-    const oldValue = `${quote(alias)}.${quoteColumn(table, column, context)}`
-    // The CASE gives a parameter the type of the column.
-    const storedValue = value && asStoredValue(value, table, column, context)
-    const next = storedValue && [`CASE WHEN 0 = 1 THEN ${oldValue} ELSE `, storedValue, ' END']
-    return [oldValue, next ?? oldValue].map((piece) => asKeyText(piece, {}, context))
+  checkSupported(table, keys, start)
+  const target = parts.names.find((range) => isWithin({ start }, range))!
+  const isAlone = change.query.from.length === 1 && change.query.from[0]!.kind === 'table'
+  const check = {
+    ...keyCheckOf(table, target, keys, execution),
+    upsertKeys: parts.isIgnore ? keys : [],
+    hasReturning: parts.hasReturning,
+    isCountExact: isAlone && !parts.isIgnore,
+  }
+  // The catalog's expressions do not name their table, so they could be ambiguous in a join.
+  const oldCells = isAlone ? [keyCellsSql(name, keys)] : []
+  if (name === 'postgres') {
+    const whole = { start: 0, end: outline.end }
+    const statement = compose(sql, outline, returnAddresses(whole, check, `${quote(alias)}.`))
+    const partOf = (rows: LookupResult): Partial<WritePart> => ({
+      sql: statement,
+      oldRows: isAlone ? rows : [],
+    })
+    return { check, cells: oldCells, partOf }
+  }
+  checkRepeatableCondition(parts, execution)
+  const assignmentOf = (column: string): Assignment | undefined =>
+    assignments.findLast((one) => one.column.column === column)
+  const valueOf = (one: Assignment | undefined): Expression | undefined =>
+    one && repeatableValue(one, change, parts, execution)
+  const isKnown = (column: string): boolean =>
+    assignmentOf(column) === undefined || valueOf(assignmentOf(column)) !== undefined
+  const locators = chooseLocators(check, isKnown, context)
+  const newCells = locatorCells(locators, (locator) => {
+    const value = valueOf(assignmentOf(locator.column))
+    return value
+      ? asStoredValue(value, table, locator.column, context)
+      : `${quote(alias)}.${locator.sql}`
   })
-  const lock = name === 'mysql' ? ' FOR UPDATE' : ` FOR NO KEY UPDATE OF ${quote(alias)}`
-  const from = [' FROM ', commas(parts.tables), ' ', parts.where ?? '']
-  return [parts.head, 'SELECT ', commas([firstCell, ...cells]), from, lock]
+  const partOf = (rows: LookupResult): Partial<WritePart> => {
+    const conditions = new Map(
+      rows.map((row) => [row.slice(0, locators.length).join(), locate(locators, row)]),
+    )
+    return {
+      readBack: [readRowsWhere(check, [...conditions.values()], execution)],
+      oldRows: isAlone ? rows.map((row) => row.slice(locators.length)) : [],
+      maxCount: rows.length * change.targets.length,
+    }
+  }
+  return { check, cells: [newCells, ...oldCells], partOf }
+}
+
+/** MySQL: the locking query must find the rows that the UPDATE changes. */
+function checkRepeatableCondition({ where }: UpdateParts, { outline, context }: Execution): void {
+  const call = outline.calls.find(
+    (one) =>
+      where &&
+      isWithin(one, where) &&
+      one.name !== 'last_insert_id' &&
+      differsByShard(context, one.name) &&
+      !context.definitions.stable.has(one.name),
+  )
+  if (call === undefined) return
+  const reason = `${call.name}() chooses the rows, so their unique keys cannot be checked`
+  throw refuse(call.start, reason, 'select the primary keys first')
 }
 
 /** The value of an assignment, if a SELECT can evaluate it in advance. */
@@ -138,24 +174,6 @@ function repeatableValue(
   return earlierAssignments.some(({ column }) => words.has(column.column))
     ? undefined
     : { ...range, ...assignment.value }
-}
-
-/**
- * @param row contains the old and the new text of each of `columns`, starting at its second cell.
- */
-function claimsOf(
-  row: LookupResult[number],
-  columns: readonly string[],
-  uniqueKeys: readonly UniqueKey[],
-  { context }: Execution,
-): Omit<Claim, 'shard'>[] {
-  return uniqueKeys.flatMap((key) => {
-    const cellIndexes = key.columns.map((column) => 1 + 2 * columns.indexOf(column))
-    const texts = cellIndexes.map((at) => row[at + 1] ?? null)
-    if (texts.includes(null) || cellIndexes.every((at) => row[at] === row[at + 1])) return []
-    const values = texts.map((text): Piece => textLiteral(text!, context.grammar.name))
-    return { key, values, identity: JSON.stringify(texts) }
-  })
 }
 
 /**

@@ -1,12 +1,11 @@
 /** The part of routing an INSERT, UPDATE or DELETE that does not depend on parameter values. */
 import { refuse } from '../errors.ts'
-import type { UniqueKey } from './constraints.ts'
 import { tableOf, type ColumnFacts, type Context } from './context.ts'
 import type { Table } from './layout.ts'
 import type { KeyedTable } from './narrow.ts'
 import type { Assignment, Change, Insert, InsertRow } from './outline.ts'
-import { findCrossShardKeys } from './plan-unique.ts'
 import type { CheckedUpdate, Routing, WrittenKey } from './statement-routing.ts'
+import { findChangedKeys, findCrossShardKeys } from './unique-keys.ts'
 import type { Analysis, UseFinder } from './uses.ts'
 import { checkSideEffects, divergentCopiesError } from './write-checks.ts'
 import { hasDifferingDefault, hasTimeDefault } from './write-checks.ts'
@@ -59,14 +58,13 @@ export function routeChange(change: Change, finder: UseFinder, context: Context)
     }
     if (!deletes) checkKeyOnUpdate(table, change.assignments, start, context)
     const keys = findAssignedKeys(table, assignments, context)
-    // As with an INSERT, the primary key is assumed to be unique across shards, and is not checked.
-    const uniqueKeys = findCrossShardKeys(table, context).filter(
-      ({ isPrimary, columns }) => !isPrimary && columns.some((one) => updates.includes(one)),
-    )
+    const uniqueKeys = deletes ? [] : findChangedKeys(table, updates, context)
     writtenKeys.push(...keys)
     needsPlanning ||= uniqueKeys.length > 0
-    if (keys.length > 0 || (uniqueKeys.length > 0 && checkedUpdate === undefined))
-      checkedUpdate = { table, alias, start, assignments, uniqueKeys }
+    if (keys.length + uniqueKeys.length === 0) continue
+    if (checkedUpdate !== undefined && uniqueKeys.length + checkedUpdate.uniqueKeys.length > 0)
+      throw refuse(start, 'the statement changes keys of two tables', 'use one UPDATE for each')
+    checkedUpdate = { table, alias, start, assignments, uniqueKeys }
   }
   return { analysis, writtenKeys, isBroadcast, usesTime, checkedUpdate, needsPlanning }
 }
@@ -162,23 +160,6 @@ export function sequenceColumnsOf({ ids }: Table): string[] {
   return Object.keys(ids).flatMap((name) => (ids[name] === 'sequence' ? name.toLowerCase() : []))
 }
 
-/**
- * The unique keys whose values an INSERT must look up on the other shards. The primary key is
- * included only if the statement expects a conflict, or if a sequence could have generated the same
- * id.
- */
-export function keysToLookUp(insert: Insert, table: Table, context: Context): readonly UniqueKey[] {
-  const { conflict, mayConflict, replaces } = insert
-  const sequences = sequenceColumnsOf(table)
-  const keys = findCrossShardKeys(table, context).filter(
-    ({ isPrimary, columns }) =>
-      !isPrimary || mayConflict || replaces || columns.some((one) => sequences.includes(one)),
-  )
-  if (table.key === undefined || (conflict?.includes(table.key.toLowerCase()) ?? true)) return keys
-  if (keys.some(({ columns }) => columns.join() === conflict!.join())) return keys
-  return [...keys, { name: 'ON CONFLICT', isPrimary: false, columns: conflict! }]
-}
-
 type Value = Partial<InsertRow['values'][number]> | undefined
 
 /** Returns the column's value in each row. A SELECT counts as one row. */
@@ -218,7 +199,7 @@ export function routeInsert(insert: Insert, finder: UseFinder, context: Context)
     needsPlanning:
       idColumns.some(isOmitted) ||
       sequenceColumnsOf(table).length > 0 ||
-      keysToLookUp(insert, table, context).length > 0,
+      findCrossShardKeys(table, context).length > 0,
     usesTime: timeColumn !== undefined || mayStoreTime(table, context),
   }
   if (table.kind === 'everywhere') {

@@ -51,7 +51,7 @@ export type Placement<Shard extends string = string> =
 export type TableRule<Shard extends string = string> = Placement<Shard> & {
   /** The columns for which an id is generated when an INSERT omits them. */
   readonly ids?: Readonly<Record<string, IdKind>>
-  /** Skips the check on other shards for unique keys that lack the shard key. */
+  /** Lets each shard enforce the table's unique keys and exclusion constraints only for its own rows. */
   readonly uniquePerShard?: boolean
   /** The placement of the rows until `settee dbproxy move` has switched to the new shards. */
   readonly from?: Placement<Shard>

@@ -1,8 +1,8 @@
 /** What routing.ts finds out about a statement without its parameter values. */
-import type { UniqueKey } from './constraints.ts'
 import type { Table } from './layout.ts'
 import type { KeyedTable, Shards } from './narrow.ts'
 import type { Assignment, Condition, Operand, Query } from './outline.ts'
+import type { UniqueKey } from './key-definitions.ts'
 import type { Analysis, Use } from './uses.ts'
 
 /** A shard key value that the statement stores. */

@@ -1,10 +1,12 @@
 /** The steps of a write over several shards. Each step except the last returns the next step. */
 import { firstFrom, type Piece, type Sql } from './compose.ts'
 import type { Context } from './context.ts'
+import type { Table } from './layout.ts'
 import type { KeyedTable } from './narrow.ts'
 import type { Outline } from './outline.ts'
 import type { Range } from './ranges.ts'
 import type { IdKind } from './rules.ts'
+import type { UniqueKey } from './key-definitions.ts'
 import { differsByShard, isTimeFunction } from './write-checks.ts'
 
 export interface WritePart {
@@ -17,6 +19,29 @@ export interface WritePart {
    * that.
    */
   readonly maxCount?: number
+  /**
+   * MySQL: the queries for the keys of the written rows. If one list finds too few rows, the next
+   * list is tried.
+   */
+  readonly readBack?: readonly (readonly Sql[])[]
+  /** The keys of the rows before an UPDATE. These values need no claim. */
+  readonly oldRows?: LookupResult
+}
+
+/** The cross-shard keys whose new values must be claimed after a write. */
+export interface KeyCheck {
+  readonly table: Table
+  /** The table's name as the statement spells it, and its offset. */
+  readonly target: string
+  readonly start: number
+  readonly keys: readonly UniqueKey[]
+  readonly hasTriggers: boolean
+  /** The keys for which the statement would skip, update or replace a row, instead of failing. */
+  readonly upsertKeys: readonly UniqueKey[]
+  /** PostgreSQL: whether the client has asked for rows, besides the addresses that are added. */
+  readonly hasReturning?: boolean | undefined
+  /** MySQL: whether the server counts each written row of this table once, and no other rows. */
+  readonly isCountExact?: boolean
 }
 
 export interface IdDemand {
@@ -38,6 +63,7 @@ export interface Writes {
   readonly isBroadcast: boolean
   /** MySQL: whether all shards must use the same current time. */
   readonly usesTime?: boolean
+  readonly check?: KeyCheck | undefined
 }
 
 export interface IdsStep {

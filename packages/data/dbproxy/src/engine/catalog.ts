@@ -11,6 +11,8 @@ import type { CompiledRules, Table } from '../core/layout.ts'
 import type { LogicByTable } from '../core/logic.ts'
 import { findShardedAccess } from '../core/sharded-access.ts'
 import { findStable } from '../core/stable-functions.ts'
+import { readUniqueKeys, type UniqueKey } from '../core/key-definitions.ts'
+import { findTriggerColumns, hasGlobalKeys } from '../core/unique-keys.ts'
 import { dbproxyError } from '../errors.ts'
 import type { Dialect } from './dialect.ts'
 import type { RunSql, Shard } from './components.ts'
@@ -142,14 +144,28 @@ export class Catalog {
     const sql = this.#dialect.columnsSql(table.name)
     const rows = run ? await run(sql) : (await this.#queryAny(table.shards, sql)).rows
     if (rows.length === 0) return undefined
-    const constraintsSql = this.#dialect.constraintsSql(table.name)
+    const constraintsSql = this.#dialect.constraintsSql()
     const queries = run
       ? [run(constraintsSql)]
       : this.#shardsOfChildTables(table).map(
           async (shards) => (await this.#queryAny(shards, constraintsSql)).rows,
         )
     const constraints = readConstraints(table.name, (await Promise.all(queries)).flat())
-    return { ...factsOf(table, rows), ...constraints }
+    const uniqueKeys = await this.readKeys(table, run)
+    const facts = { ...factsOf(table, rows), ...constraints, uniqueKeys }
+    if (!hasGlobalKeys(table) || uniqueKeys.every(({ isLocal }) => isLocal)) return facts
+    const logic = await (run ? this.#dialect.readLogic(run) : this.#readLogic(table.shards))
+    return { ...facts, triggerColumns: findTriggerColumns(table.name, logic, this.#dialect.name) }
+  }
+
+  /** @param run as for {@link readTable}. */
+  async readKeys(table: Table, run?: RunSql): Promise<UniqueKey[]> {
+    if (!hasGlobalKeys(table) && table.kind !== 'everywhere') return []
+    const sql = this.#dialect.uniqueKeysSql(table.name)
+    return readUniqueKeys(
+      table,
+      run ? await run(sql) : (await this.#queryAny(table.shards, sql)).rows,
+    )
   }
 
   /**
@@ -265,7 +281,7 @@ export class Catalog {
   }
 }
 
-function factsOf(table: Table, rows: Rows): Omit<TableFacts, keyof Constraints> {
+function factsOf(table: Table, rows: Rows): Omit<TableFacts, keyof Constraints | 'uniqueKeys'> {
   const findColumn = (column: string): readonly Cell[] => {
     const row =
       rows.find(([name]) => name === column) ??

@@ -67,7 +67,9 @@ export interface Dialect extends Grammar {
   /** Reads the triggers, policies and similar logic of one shard. */
   readLogic(run: RunSql): Promise<LogicByTable>
   /** A query that returns the rows for `readConstraints`. */
-  constraintsSql(table: string): string
+  constraintsSql(): string
+  /** A query that returns the rows for `readUniqueKeys`. */
+  uniqueKeysSql(table: string): string
   /**
    * A query for the exact name of each table, view, index or trigger (MySQL) whose lower-case name
    * is `name`.

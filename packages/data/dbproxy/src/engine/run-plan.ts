@@ -7,6 +7,7 @@ import { anyShard } from '../core/routing.ts'
 import type { StreamPlan } from '../core/select-plans.ts'
 import type { WritePlan, Writes } from '../core/write-plan.ts'
 import { refuse } from '../errors.ts'
+import { claimKeys } from './claim-keys.ts'
 import type { HeldLink } from './links.ts'
 import type { Summary } from './ports.ts'
 import { firstStoredId, prepareWrite, type PreparedWrite } from './prepare-write.ts'
@@ -16,7 +17,7 @@ import { readStream } from './read-shards.ts'
 import { sequenceNameOf } from './sequence-calls.ts'
 import type { AnyCall, AnyOutcome, SessionContext } from './session-context.ts'
 import type { Traits } from './route-cache.ts'
-import { writeShards } from './write-shards.ts'
+import { writeShards, type WriteContext } from './write-shards.ts'
 
 export interface RunContext {
   readonly traits: Traits
@@ -26,6 +27,8 @@ export interface RunContext {
    * statement was rewritten.
    */
   readonly originalCall: AnyCall | undefined
+  /** Set for a write while a unique key is being added. */
+  readonly checkNewKeys?: WriteContext['verify']
 }
 
 export const readTraits: Traits = {
@@ -42,13 +45,13 @@ export async function runPlan(
   plan: Plan,
   runContext: RunContext,
 ): Promise<AnyOutcome> {
-  const { traits, call, originalCall } = runContext
-  if (plan.kind === 'one' && originalCall !== undefined)
+  const { traits, call, originalCall, checkNewKeys } = runContext
+  if (plan.kind === 'one' && originalCall !== undefined && checkNewKeys === undefined)
     return forward(session, plan.shard, traits, originalCall)
   if (plan.kind === 'one' && traits.isWrite)
-    return write(session, singleShardWrite(plan.shard, call), call)
+    return write(session, singleShardWrite(plan.shard, call), call, checkNewKeys)
   if (plan.kind === 'write' || plan.kind === 'ids' || plan.kind === 'lookup')
-    return write(session, plan, call)
+    return write(session, plan, call, checkNewKeys)
   return read(session, plan.kind === 'one' ? singleShardStream(plan.shard, call) : plan, runContext)
 }
 
@@ -123,15 +126,18 @@ export async function write(
   session: SessionContext,
   plan: WritePlan,
   { form }: AnyCall,
+  checkNewKeys?: RunContext['checkNewKeys'],
 ): Promise<AnyOutcome> {
   const { engine } = session
   const ownsTransaction = session.transaction === undefined && session.isAutocommit
   try {
     const preparedWrite = await prepareWrite(session, plan)
-    const { parts, isBroadcast } = preparedWrite.writes
+    const { parts, isBroadcast, check } = preparedWrite.writes
     const shards = parts.map(({ shard }) => shard)
+    const verify = verifierOf(session, check, checkNewKeys, ownsTransaction)
+    const hasSeveralSteps = [shards[1], verify].some((one) => one !== undefined)
     const needsTransaction =
-      !session.isAutocommit || shards.length > 1 || session.mustPrepare(shards[0]!)
+      !session.isAutocommit || hasSeveralSteps || session.mustPrepare(shards[0]!)
     const transaction = session.transaction ?? (needsTransaction ? session.begin({}) : undefined)
     const isMysql = engine.dialect.name === 'mysql'
     const onUndoFailed =
@@ -150,16 +156,31 @@ export async function write(
       sharesTime: needsSharedTime(session, preparedWrite.writes),
       onUndoFailed,
       acquire,
+      check,
+      verify,
       insertIdOf: (summary) => recordIds(session, preparedWrite, writtenLinks, summary),
     })
     if ((transaction?.writerCount ?? 0) > 1) session.verdict = 'cross'
     if (ownsTransaction) await session.end(true)
-    if (transaction !== undefined && (ownsTransaction || shards.length > 1))
+    if (transaction !== undefined && (ownsTransaction || hasSeveralSteps))
       session.lastLink = undefined
     return { kind: 'read', reader }
   } catch (error) {
     if (ownsTransaction) await session.end(false)
     throw error
+  }
+}
+
+function verifierOf(
+  session: SessionContext,
+  check: Writes['check'],
+  checkNewKeys: RunContext['checkNewKeys'],
+  isAlone: boolean,
+): WriteContext['verify'] {
+  if (check === undefined) return checkNewKeys
+  return async (parts) => {
+    await checkNewKeys?.(parts)
+    await claimKeys({ session, check, isAlone }, parts)
   }
 }
 

@@ -17,12 +17,15 @@ import type { Routing } from '../core/statement-routing.ts'
 import type { WritePlan } from '../core/write-plan.ts'
 import { refuse } from '../errors.ts'
 import { hasOtherTime, withTransactionTime } from './transaction-time.ts'
+import { withNewKeysChecked } from './check-keys.ts'
 import { checkLogic } from './check-logic.ts'
 import { checkStatement } from './check-rules.ts'
 import { expandViews } from './expand-views.ts'
 import { findInsertSelectRefusal, selectIntoValues } from './insert-select.ts'
 import { runQuery } from './links.ts'
 import type { Side } from './components.ts'
+import { readByIndex } from './read-by-index.ts'
+import { repeatAfterGivingWay, watchForNewKeys } from './repeat-write.ts'
 import { runPlan, write, type RunContext } from './run-plan.ts'
 import { changeSchema } from './run-schema.ts'
 import { withGeneratedIds } from './sequence-calls.ts'
@@ -44,7 +47,11 @@ export async function runWithRules(
   await checkStatement(engine, outline, side, context)
   const unqualifiedCall = withoutDatabase(outline, call, context)
   if (unqualifiedCall !== undefined) return runAgain(session, unqualifiedCall, undefined)
-  if (outline.body.kind === 'schema') return changeSchema(session, outline.body, outline, call)
+  const { body } = outline
+  if (body.kind === 'schema') {
+    const change = { text: call.text, isAtomic: body.isAtomic }
+    return withNewKeysChecked(session, change, () => changeSchema(session, body, outline, call))
+  }
   const expandedSql = await expand(session, outline, call, context)
   if (expandedSql !== undefined)
     return runAgain(session, { ...expandedSql, form: call.form }, undefined)
@@ -73,9 +80,17 @@ export async function runWithRules(
   if (sqlWithTime !== undefined)
     return runAgain(session, { ...sqlWithTime, form: call.form }, undefined)
   const plan: Plan = shard === undefined ? planAcross(execution, routing) : { kind: 'one', shard }
-  const runContext = { traits, call, originalCall }
-  if (!isStateful) return runPlan(session, plan, runContext)
-  return runStateful(session, plan, { outline, context }, runContext)
+  const runContext = {
+    traits,
+    call,
+    originalCall,
+    checkNewKeys: watchForNewKeys(session, execution),
+  }
+  const run = (): Promise<AnyOutcome> =>
+    isStateful
+      ? runStateful(session, plan, { outline, context }, runContext)
+      : readByIndex(session, plan, execution, (one) => runPlan(session, one, runContext))
+  return repeatAfterGivingWay(session, call, run, () => runAgain(session, call, originalCall))
 }
 
 function planAcross(execution: Execution, { isBroadcast }: Routing): Plan {

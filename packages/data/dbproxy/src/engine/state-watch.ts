@@ -39,6 +39,10 @@ export class StateWatch {
   readonly #onChange: () => void
   #token: string | undefined
   #isChangingElsewhere = false
+  #isAddingKeysElsewhere = false
+  /** For each change of this process that may add a unique key, whether it is still running. */
+  readonly #keyChanges = new Set<() => boolean>()
+  #keysAnnouncedUntil = -Infinity
   #trustedUntil = -Infinity
   #usedAt = -Infinity
   #registeredAt = -Infinity
@@ -60,7 +64,24 @@ export class StateWatch {
   /** Whether a statement may rely on what this process has cached. */
   isCurrent(isWrite: boolean): boolean {
     this.#usedAt = this.#clock.monotonic()
-    return this.#usedAt < this.#trustedUntil && !(isWrite && this.#isChangingElsewhere)
+    const isChanging = this.#isChangingElsewhere || this.#keyChanges.size > 0
+    return this.#usedAt < this.#trustedUntil && !(isWrite && isChanging)
+  }
+
+  /** Whether any process may be adding a unique key to a table that is in use. */
+  get isAddingKeys(): boolean {
+    return this.#isAddingKeysElsewhere || this.#keyChanges.size > 0
+  }
+
+  /** Like {@link announce}, for a change that may add a unique key. */
+  async announceKeys(isRunning: () => boolean): Promise<() => Promise<void>> {
+    if (this.#clock.monotonic() >= this.#keysAnnouncedUntil) this.#announcement = undefined
+    this.#keyChanges.add(isRunning)
+    const end = await this.announce(isRunning).catch((error: unknown) => {
+      this.#keyChanges.delete(isRunning)
+      throw error
+    })
+    return () => end().finally(() => this.#keyChanges.delete(isRunning))
   }
 
   /** @throws SETTEE_DBPROXY_BAD_OPTION if the login may not use the state table. */
@@ -119,7 +140,9 @@ export class StateWatch {
   /** Returns whether the previous announcement was still in force. */
   async #renewAnnouncement(): Promise<boolean> {
     const startedAt = this.#clock.monotonic()
-    await this.table.write(`changing ${this.#id}`, '', announcementMs)
+    const subject = this.#keyChanges.size > 0 ? 'keys' : ''
+    await this.table.write(`changing ${this.#id}`, subject, announcementMs)
+    this.#keysAnnouncedUntil = subject === '' ? -Infinity : startedAt + announcementMs
     const wasInForce = this.#clock.monotonic() < this.#announcedUntil
     this.#announcedUntil = startedAt + announcementMs
     return wasInForce
@@ -161,6 +184,8 @@ export class StateWatch {
     this.#token = token
     this.isUnreachable = false
     this.#isChangingElsewhere = rows.keys().some((name) => name !== 'version')
+    this.#isAddingKeysElsewhere = rows.values().some((value) => value === 'keys')
+    for (const isRunning of this.#keyChanges) if (!isRunning()) this.#keyChanges.delete(isRunning)
     this.#trustedUntil = startedAt + stateLeaseMs
   }
 
@@ -193,7 +218,7 @@ export class StateWatch {
 
   #goOnWithoutState(): void {
     this.isUnreachable = true
-    this.#isChangingElsewhere = false
+    this.#isChangingElsewhere = this.#isAddingKeysElsewhere = false
     this.#trustedUntil = Infinity
   }
 }

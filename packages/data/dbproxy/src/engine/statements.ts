@@ -14,6 +14,7 @@ import { checkLogic } from './check-logic.ts'
 import { checkRules } from './check-rules.ts'
 import { guardOwnTables } from './guard-own-tables.ts'
 import { hasOtherTime } from './transaction-time.ts'
+import { withNewKeysChecked } from './check-keys.ts'
 import { namesXid, runJoin } from './join.ts'
 import { readAll } from './links.ts'
 import { completedReader } from './read-shards.ts'
@@ -178,7 +179,11 @@ async function dispatch(
     const shard = shardToDescribe(session, call.text.replaceAll(/\\{1,2}_/g, '_'))
     return (await showTables(session, shard, call)) ?? forward(session, shard, readTraits, call)
   }
-  const block = body.kind === 'other' ? await runBlock(session, call) : undefined
+  const change = { text: call.text, isAtomic: session.engine.dialect.name === 'postgres' }
+  const block =
+    body.kind === 'other'
+      ? await withNewKeysChecked(session, change, () => runBlock(session, call))
+      : undefined
   if (block !== undefined) return block
   const isUnanalyzed = session.usesOtherDatabase || body.kind === 'other' || body.kind === 'reset'
   if (isUnanalyzed) return runUnanalyzed(session, call)

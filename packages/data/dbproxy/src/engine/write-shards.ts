@@ -1,6 +1,7 @@
 /** Runs the parts of a write in shard order, so that two concurrent writes cannot deadlock. */
-import type { WritePart } from '../core/write-plan.ts'
+import type { KeyCheck, WritePart } from '../core/write-plan.ts'
 import { dbproxyError, refuse } from '../errors.ts'
+import type { WrittenPart } from './claim-keys.ts'
 import type { EngineContext } from './engine-context.ts'
 import { openOn, runQuery, readAll, sizeOf, type HeldLink } from './links.ts'
 import type { Row } from './sorter.ts'
@@ -21,6 +22,9 @@ export interface WriteContext {
   readonly sharesTime?: boolean
   /** Returns undefined to keep the servers' insert id. */
   readonly insertIdOf?: (summary: Summary) => Promise<string | undefined>
+  readonly check?: KeyCheck | undefined
+  /** Runs after all parts. If it fails, the statement fails. */
+  readonly verify?: ((parts: readonly WrittenPart[]) => Promise<void>) | undefined
   acquire(shard: number): Promise<HeldLink>
 }
 
@@ -34,44 +38,63 @@ export async function writeShards(
   parts: readonly WritePart[],
   writeContext: WriteContext,
 ): Promise<Reader<unknown>> {
-  const { engine, form, isBroadcast, onUndoFailed } = writeContext
+  const { engine, isBroadcast, onUndoFailed, verify } = writeContext
+  const writtenParts: WrittenPart[] = []
   const results: ShardResult[] = []
   const linksWithSavepoint: HeldLink[] = []
   // Skip the size limit for a single part, because the write may already be committed when its rows
   // arrive.
   let remainingBytes = parts.length === 1 ? Infinity : engine.limits.maxMergeBytes
-  const maySavepoint = parts.length > 1 || parts[0]!.maxCount !== undefined
+  const maySavepoint = parts.length > 1 || parts[0]!.maxCount !== undefined || verify !== undefined
   let time: string | undefined
   try {
-    for (const { shard, sql, maxCount = Infinity } of parts) {
-      const heldLink = await writeContext.acquire(shard)
+    for (const part of parts) {
+      const heldLink = await writeContext.acquire(part.shard)
       if (onUndoFailed !== undefined && maySavepoint) {
         await runQuery(heldLink, 'SAVEPOINT settee_statement')
         linksWithSavepoint.push(heldLink)
       }
       if (writeContext.sharesTime === true) time ??= await readTimestamp(heldLink)
-      const { reader, rows } = await withTimestamp(heldLink, time, async () => {
-        const openedReader = await openOn(heldLink, sql, { form, hiddenCount: 0 })
-        return { reader: openedReader, rows: await readAll(openedReader, remainingBytes) }
-      })
-      if ((reader.summary.count ?? 0) > maxCount)
-        throw refuse(
-          0,
-          'the statement matches rows that appeared after its new keys were checked',
-          'run the statement again',
-        )
-      if (!isBroadcast) remainingBytes -= sizeOf(rows)
-      results.push({ head: reader.head, rows, summary: reader.summary })
-      if (!isBroadcast || reader.summary.count === results[0]!.summary.count) continue
-      const message = `the statement changes ${reader.summary.count} rows on ${heldLink.server.name}, but ${results[0]!.summary.count} on the first shard; make the copies of the table identical`
+      const { addresses, ...result } = await withTimestamp(heldLink, time, () =>
+        runPart(heldLink, part, writeContext, remainingBytes),
+      )
+      const { count } = result.summary
+      if (!isBroadcast) remainingBytes -= sizeOf(result.rows)
+      results.push(result)
+      writtenParts.push({ part, heldLink, count: count ?? 0, addresses })
+      if (!isBroadcast || count === results[0]!.summary.count) continue
+      const message = `the statement changes ${count} rows on ${heldLink.server.name}, but ${results[0]!.summary.count} on the first shard; make the copies of the table identical`
       throw dbproxyError('SETTEE_DBPROXY_SCHEMA_DIFFERS', message)
     }
+    await verify?.(writtenParts)
   } catch (error) {
     for (const heldLink of linksWithSavepoint)
       await runQuery(heldLink, 'ROLLBACK TO SAVEPOINT settee_statement').catch(onUndoFailed)
     throw error
   }
   return mergeResults(isBroadcast ? results.slice(0, 1) : results, parts, writeContext)
+}
+
+async function runPart(
+  heldLink: HeldLink,
+  { sql, maxCount = Infinity }: WritePart,
+  { engine, form, check }: WriteContext,
+  maxBytes: number,
+): Promise<ShardResult & Pick<WrittenPart, 'addresses'>> {
+  const hasAddresses = check !== undefined && engine.dialect.name === 'postgres'
+  const isHidden = hasAddresses && check.hasReturning !== true
+  const shape = isHidden ? undefined : { form, hiddenCount: hasAddresses ? 2 : 0 }
+  const reader = await openOn(heldLink, sql, shape)
+  const rows = await readAll(reader, maxBytes)
+  const { head, summary } = reader
+  if ((summary.count ?? 0) > maxCount) {
+    const reason = 'the statement matches rows that appeared after its new keys were checked'
+    throw refuse(0, reason, 'run the statement again')
+  }
+  const addresses = hasAddresses ? rows.map(({ hidden }) => hidden) : []
+  return isHidden
+    ? { head: undefined, rows: [], summary, addresses }
+    : { head, rows, summary, addresses }
 }
 
 async function mergeResults(

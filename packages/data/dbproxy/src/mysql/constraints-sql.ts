@@ -10,12 +10,8 @@ const triggersSql = `
 const cascade =
   'JSON_ARRAY(COLUMN_NAME, r.REFERENCED_TABLE_NAME, REFERENCED_COLUMN_NAME, UPDATE_RULE, DELETE_RULE)'
 
-/** @param table an SQL literal with the lower-case table name. */
-export function constraintsSql(table: string): string {
+export function constraintsSql(): string {
   return `${triggersSql}
-    UNION ALL SELECT IF(INDEX_NAME = 'PRIMARY', 'primary', 'unique'), ${asUtf8('INDEX_NAME')}, ${asUtf8('COLUMN_NAME')}
-    FROM information_schema.STATISTICS
-    WHERE TABLE_SCHEMA = DATABASE() AND LOWER(TABLE_NAME) = BINARY ${table} AND NON_UNIQUE = 0
     UNION ALL SELECT 'cascade', ${asUtf8('r.TABLE_NAME')}, ${asUtf8(cascade)}
     FROM information_schema.REFERENTIAL_CONSTRAINTS r JOIN information_schema.KEY_COLUMN_USAGE k
       ON k.CONSTRAINT_NAME = r.CONSTRAINT_NAME AND k.TABLE_NAME = r.TABLE_NAME AND REFERENCED_COLUMN_NAME IS NOT NULL

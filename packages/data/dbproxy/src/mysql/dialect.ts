@@ -7,6 +7,7 @@ import { constraintsSql } from './constraints-sql.ts'
 import { readMysqlLogic } from './logic-sql.ts'
 import { parseMysqlText } from './outline.ts'
 import { transferMysql } from './transfer.ts'
+import { uniqueKeysSql } from './unique-keys-sql.ts'
 
 /** Column type codes of the protocol. */
 const exactTypes = new Set([0, 1, 2, 3, 8, 9, 13, 246])
@@ -119,7 +120,8 @@ export const mysqlDialect: Dialect = {
     FROM information_schema.COLUMNS
     WHERE TABLE_SCHEMA = DATABASE() AND LOWER(TABLE_NAME) = BINARY ${literal(table.toLowerCase())} AND EXTRA NOT LIKE '%INVISIBLE%'
     ORDER BY ORDINAL_POSITION`,
-  constraintsSql: (table) => constraintsSql(literal(table.toLowerCase())),
+  constraintsSql,
+  uniqueKeysSql: (table) => uniqueKeysSql(literal(table.toLowerCase())),
   existsSql: (name) => `SELECT TABLE_NAME FROM information_schema.TABLES
     WHERE TABLE_SCHEMA = DATABASE() AND LOWER(TABLE_NAME) = BINARY ${literal(name)}
     UNION ALL SELECT ${literal(name)} COLLATE utf8mb4_bin FROM information_schema.TRIGGERS

@@ -6,16 +6,8 @@
 const actionOf = (type: string): string =>
   `CASE ${type} WHEN 'c' THEN 'cascade' WHEN 'n' THEN 'set null' WHEN 'd' THEN 'set default' ELSE 'restrict' END`
 
-/** @param table an SQL literal with the lower-case table name. */
-export function constraintsSql(table: string): string {
-  return `
-    SELECT CASE WHEN indisprimary THEN 'primary' ELSE 'unique' END, i.relname, attname::text
-    FROM pg_catalog.pg_index JOIN pg_catalog.pg_class c ON c.oid = indrelid JOIN pg_catalog.pg_class i ON i.oid = indexrelid
-      CROSS JOIN unnest(indkey::int2[]) WITH ORDINALITY k (number, place)
-      LEFT JOIN pg_catalog.pg_attribute ON attrelid = indrelid AND attnum = number
-    WHERE indisunique AND indimmediate AND indpred IS NULL AND place <= indnkeyatts
-      AND lower(c.relname) = ${table} AND pg_table_is_visible(c.oid)
-    UNION ALL SELECT 'cascade', c.relname,
+export function constraintsSql(): string {
+  return `SELECT 'cascade', c.relname,
       json_build_array(a.attname, p.relname, b.attname, ${actionOf('confupdtype')}, ${actionOf('confdeltype')})::text
     FROM pg_catalog.pg_constraint JOIN pg_catalog.pg_class c ON c.oid = conrelid JOIN pg_catalog.pg_class p ON p.oid = confrelid
       CROSS JOIN unnest(conkey, confkey) k (own, other)

@@ -6,6 +6,7 @@ import { constraintsSql } from './constraints-sql.ts'
 import { logicSql } from './logic-sql.ts'
 import { parsePostgres } from './outline.ts'
 import { transferPostgres } from './transfer.ts'
+import { uniqueKeysSql } from './unique-keys-sql.ts'
 
 const Oid = { bool: 16, int8: 20, int2: 21, int4: 23, float4: 700, float8: 701, numeric: 1700 }
 const numericTypes = new Set([Oid.int8, Oid.int2, Oid.int4, Oid.numeric])
@@ -125,7 +126,8 @@ export const postgresDialect: Dialect = {
     WHERE attnum > 0 AND NOT attisdropped AND 
       attrelid = (SELECT oid FROM named ORDER BY pg_table_is_visible(oid) DESC LIMIT 1)
     ORDER BY attnum`,
-  constraintsSql: (table) => constraintsSql(literal(table.toLowerCase())),
+  constraintsSql,
+  uniqueKeysSql: (table) => uniqueKeysSql(literal(table.toLowerCase())),
   existsSql: (name) =>
     `SELECT relname FROM pg_catalog.pg_class WHERE lower(relname) = ${literal(name)}`,
   // A view with `security_barrier` is wrapped in OFFSET 0, which has the same effect. Another

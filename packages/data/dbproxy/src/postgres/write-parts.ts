@@ -35,7 +35,7 @@ export function insertPartsOf(
   text: Text,
   relation: Fields,
   columnsClose: number | undefined,
-): Pick<Insert, 'target' | 'head' | 'source'> {
+): Pick<Insert, 'target' | 'head' | 'source' | 'hasReturning'> {
   const name = text.indexOf(relation)
   const nameEnd = endOfName(text, name)
   let firstToken =
@@ -48,7 +48,14 @@ export function insertPartsOf(
       keyword === 'RETURNING' || (keyword === 'ON' && text.wordAt(at + 1) === 'CONFLICT'),
   )
   const head = headOf(text, 'INSERT', name)
-  return { target: text.range(name, nameEnd), head, source: text.range(firstToken, end) }
+  const hasReturning =
+    findToken(text, end, (keyword) => keyword === 'RETURNING') < text.tokens.length
+  return {
+    target: text.range(name, nameEnd),
+    head,
+    source: text.range(firstToken, end),
+    hasReturning,
+  }
 }
 
 export function updatePartsOf(
@@ -80,5 +87,6 @@ export function updatePartsOf(
     where: where < end ? text.range(where, end) : undefined,
     values: assignments.map(({ start }) => values.get(start)),
     isIgnore: false,
+    hasReturning: end < text.tokens.length,
   }
 }

@@ -1,0 +1,3 @@
+import { testUniqueKeys } from './support/unique.ts'
+
+testUniqueKeys('postgres')
