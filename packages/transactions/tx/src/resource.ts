@@ -61,6 +61,8 @@ export {
 } from './protocol/constraint-lock.ts'
 export { formatLockKeys, parseLockKeys } from './protocol/lock-key.ts'
 export { repairChoices } from './protocol/repair.ts'
+export { commitHoldResourceId, shardResourceId } from './protocol/snapshot.ts'
+export type { SnapshotPort } from './client/snapshots.ts'
 export { BranchStatus, BranchType } from './protocol/status.ts'
 export { databaseOf } from './protocol/branch-location.ts'
 export { anyName, anyNonAsciiKey, type ChangedColumns, type ReadRows } from './protocol/reads.ts'

@@ -151,6 +151,10 @@ export class CoordinatorLink {
     return this.#isReady && this.#peer?.connection.isOpen === true
   }
 
+  get isUnreachable(): boolean {
+    return !this.isReady && this.#lastFailure !== undefined
+  }
+
   /** Whether calls fail at once, because another instance has the embedded coordinator. */
   get #isSuspended(): boolean {
     return this.#options.find?.findRefusal?.() !== undefined

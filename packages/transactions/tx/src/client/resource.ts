@@ -12,6 +12,7 @@ import type { ChangedRows, RepairChoice } from '../api.ts'
 import type { ChangedColumns, ReadRows } from '../protocol/reads.ts'
 import type { BranchStatus, BranchType } from '../protocol/status.ts'
 import type { ReadSet } from './read-set.ts'
+import type { SnapshotPort } from './snapshots.ts'
 
 export interface BranchRegistration {
   readonly xid: string
@@ -202,6 +203,8 @@ export interface InternalResourceHost extends ResourceHost {
    * so that a local transaction that has them, and waits for `xid`, gives way. Never rejects.
    */
   readonly reportBlocked?: (xid: string, rows: readonly ReadRows[]) => Promise<void>
+  /** For reads across shards. */
+  readonly snapshots?: SnapshotPort
   /** Whether `tx.run` runs `xid` in this process, and its coordinator has offered withdrawal. */
   canWithdraw?(xid: string): boolean
   /**

@@ -62,6 +62,7 @@ import { ResourceManager, type ResourceManagerOptions } from './resource-manager
 import type { RollbackOutcome } from './rollback-outcome.ts'
 import { interceptTransaction, openClients } from './step-hook.ts'
 import type { OpenClient, RunTransaction, TransactionInterceptor } from './step-hook.ts'
+import { createSnapshotPort } from './snapshots.ts'
 import { TransactionManager, type TransactionManagerOptions } from './transaction-manager.ts'
 import { TransactionRunner, type NewTransaction, type RunnerPorts } from './transaction-runner.ts'
 import type { Tx, TxRunOptions } from './tx-types.ts'
@@ -265,6 +266,7 @@ export class SeataTx implements Tx {
         holdLocks(this.#manager, this.#resources, request, (commit) => void this.#track(commit)),
       connect: () => this.#resourceLink.register(),
       readSetOf: this.#resources.reads.readSetOf,
+      snapshots: createSnapshotPort(this.#managerLink),
       reportBlocked: this.#resources.reads.reportBlocked,
       holdBranch: (branch) => running.get(branch.xid)?.held?.hold(branch),
       canWithdraw: (xid) => running.get(xid)?.holds.canWithdraw === true,

@@ -14,7 +14,7 @@ import type { Branch, Transaction } from './transaction.ts'
 
 /**
  * The failing branches that block a transaction. There can be several only during a commit of AT
- * branches, which are called concurrently.
+ * or XA branches, which are called concurrently.
  */
 export function failingBranchesOf(transaction: Transaction): readonly Branch[] {
   const { status } = transaction

@@ -5,10 +5,11 @@
  *     effects of a command ─► handle ─► takeCalls ─► (shell sends) ─► branchesEnded ─► effects …
  *                                 └──► takeTimeouts ─► timeOut command
  *
- * Each branch has at most one call in flight. The AT commits of a transaction run concurrently. All
- * other calls run one by one, in registration order for a commit and in reverse for a rollback. A
- * failed attempt is retried with backoff, or immediately when a resource manager for its resource
- * connects. An index finds the next due work without a scan.
+ * Each branch has at most one call in flight. The AT commits of a transaction run concurrently, and
+ * so do the commits of Settee's XA branches. All other calls run one by one, in registration order
+ * for a commit and in reverse for a rollback. A failed attempt is retried with backoff, or
+ * immediately when a resource manager for its resource connects. An index finds the next due work
+ * without a scan.
  *
  * A failing resource opens a circuit breaker, which never holds back a first attempt
  * (circuit-breaker.ts). Under load, the AT commits of many transactions are batched
@@ -116,6 +117,8 @@ const failuresBeforeHold = 2
 export class PhaseTwo {
   readonly order = new CommitOrder()
   readonly lanes: LaneBacklog
+  /** If it returns false, the calls of the transaction wait for {@link wake}. */
+  mayCall: (transaction: Transaction) => boolean = () => true
   readonly #delayedTransactions = new WeakSet<Transaction>()
   readonly #state: CoordinatorState
   readonly #retryBackoff: BackoffOptions
@@ -270,6 +273,10 @@ export class PhaseTwo {
 
   unsuspend(xid: string): void {
     this.#suspendedXids.delete(xid)
+    this.wake(xid)
+  }
+
+  wake(xid: string): void {
     this.#readyXids.add(xid)
   }
 
@@ -325,6 +332,7 @@ export class PhaseTwo {
   #takeCallsOf(transaction: Transaction, calls: BranchCall[], now: number): boolean {
     const { xid } = transaction
     if (this.#suspendedXids.size > 0 && this.#suspendedXids.has(xid)) return true
+    if (!this.mayCall(transaction)) return true
     for (const branch of nextBranches(transaction)) {
       if (this.order.findAhead(xid, branch) !== undefined) continue
       const { branchId } = branch
@@ -421,7 +429,9 @@ export function nextBranches(transaction: Transaction): readonly Branch[] {
     if (sagaCall !== null) return [sagaCall]
     const openBranches = branches.filter(needsPhaseTwo)
     const firstNonAtBranch = openBranches.find((branch) => branch.type !== BranchType.AT)
-    return firstNonAtBranch === undefined ? openBranches : [firstNonAtBranch]
+    if (firstNonAtBranch === undefined) return openBranches
+    // Only a branch with a proof row can be committed again if another branch fails the transaction.
+    return openBranches.filter((one) => one === firstNonAtBranch || one.xa?.hasProof === true)
   }
   if (!isRollingBack(status)) return []
   if (sagaCall !== null) return [sagaCall]

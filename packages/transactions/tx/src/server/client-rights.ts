@@ -6,6 +6,7 @@
  *     commit, rollback, report of a saga      the same, unless this caller has begun it
  *     register a branch                       `register` for the resource, and what its confirm needs
  *     report a branch, receive its phase two  `register`, unless this caller has registered it
+ *     pause the commits on shards             `register` for the resource of each shard
  *
  * The confirm of a message or job acts with the rights of the process that runs it. So such a branch
  * stays with the caller that has registered it, unless a rule for its resource names others.
@@ -24,6 +25,7 @@ import { readRequiredRight } from '../protocol/denial.ts'
 import { GlobalStatus, MessageType } from '../protocol/index.ts'
 import type { BranchRegisterRequest, RequestMessage } from '../protocol/index.ts'
 import { decodeReservation } from '../protocol/reservation.ts'
+import { shardResourceId, type PauseRequest } from '../protocol/snapshot.ts'
 import { lockHolderName } from '../protocol/transaction-name.ts'
 
 /** The hash of the caller that began each transaction. A new leader knows only the rules. */
@@ -82,6 +84,11 @@ export class ClientRights {
 
   checkResource(resourceId: string): SetteeError | undefined {
     return this.#check('register', resourceId)
+  }
+
+  checkPause({ ruleSet, shards }: PauseRequest): SetteeError | undefined {
+    const denials = shards.values().map((one) => this.checkResource(shardResourceId(ruleSet, one)))
+    return denials.find((denial) => denial !== undefined)
   }
 
   checkRegistration(

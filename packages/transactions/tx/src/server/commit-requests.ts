@@ -18,11 +18,15 @@ export function serveCommit(
   request: Pick<GlobalCommitRequest, 'xid' | 'extraData'> & {
     readonly dependsOn: readonly string[]
   },
-  reply: Reply,
+  sendReply: Reply,
 ): void {
   const { extraData, dependsOn } = request
   const carryingXid = unmarkXid(request.xid)
   const xid = carryingXid ?? request.xid
+  const reply: Reply = (error, result) => {
+    const refusal = result?.refusal === null ? shell.snapshots.findInvisibleCommit(xid) : null
+    sendReply(error, refusal === null ? result : { ...result!, refusal })
+  }
   const problem = extraData === ownerOnly ? findOwnerProblem(shell, client, xid) : undefined
   if (problem !== undefined) {
     const refusal = refuse(

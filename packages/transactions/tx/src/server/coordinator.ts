@@ -64,6 +64,7 @@ import { chooseEndOptions } from './early-ends.ts'
 import { notExecuted } from './failures.ts'
 import { OperatorActions } from './operator-actions.ts'
 import { SettleWaiters, type Reply } from './settle-waiters.ts'
+import { SnapshotRequests } from './snapshot-requests.ts'
 import { postponePresumedEnds } from './xa-presumption.ts'
 import { StepMetrics } from '../metrics.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
@@ -125,6 +126,7 @@ export class CoordinatorShell implements Service {
   readonly operatorActions: OperatorActions
   readonly begins: Begins
   readonly dependentCommits: DependentCommits
+  readonly snapshots: SnapshotRequests
   readonly #options: CoordinatorShellOptions
   readonly #clock: Clock
   /** Returns the coordinator's time. It is replaced when this process becomes the leader. */
@@ -212,6 +214,14 @@ export class CoordinatorShell implements Service {
       propose: (command, done) => this.#propose(command, done),
       rollback: (xid, reason, done) => this.rollback(xid, reason, done),
       canCommitJointly: () => this.hasFormat6,
+    })
+    this.snapshots = new SnapshotRequests({
+      state: this.state,
+      phaseTwo: this.#phaseTwo,
+      clock: options.clock,
+      random: options.random,
+      confirm: (done) => (this.#isLeading ? this.confirm(done) : done(notLeading())),
+      pump: ports.onWait,
     })
     this.#settleWaiters = new SettleWaiters({
       clock: options.clock,
@@ -331,7 +341,10 @@ export class CoordinatorShell implements Service {
     report: Omit<Extract<Command, { kind: 'reportBranch' }>, 'kind' | 'now'>,
     reply: Reply,
   ): void {
-    this.#propose({ kind: 'reportBranch', ...report, now: this.#now() }, reply)
+    this.#propose({ kind: 'reportBranch', ...report, now: this.#now() }, (error, result) => {
+      reply(error, result)
+      this.snapshots.update(report.xid)
+    })
   }
 
   withdrawBranch(xid: string, branchId: number, reply: Reply): void {
@@ -429,6 +442,7 @@ export class CoordinatorShell implements Service {
     this.#idGap = { after, before: this.#now() }
     if (this.#options.journal.followsLoss === true) this.dropReservations(ignoreReply)
     this.#phaseTwo.recover()
+    this.snapshots.lead()
     for (const xid of pendingWork(this.state).ending) {
       const reason = txMessageCatalog.format('tx.restart')
       this.#propose({ kind: 'resume', xid, now: this.#now(), reason }, ignoreReply)
@@ -455,6 +469,7 @@ export class CoordinatorShell implements Service {
     this.#isLeading = false
     this.#timer?.cancel()
     this.dependentCommits.refuseAll(notLeading())
+    this.snapshots.resign(notLeading())
   }
 
   /** The journal has failed: fails all waiting requests. */
@@ -463,6 +478,7 @@ export class CoordinatorShell implements Service {
     this.#timer?.cancel()
     this.#settleWaiters.refuseAll(error)
     this.dependentCommits.refuseAll(error)
+    this.snapshots.resign(error)
     this.#registrar.refuseAll(error)
     this.#options.onFailed(error)
   }
@@ -497,6 +513,8 @@ export class CoordinatorShell implements Service {
     this.#registrar.handle(effects)
     this.dependentCommits.reconsider()
     for (const effect of effects) {
+      if (effect.kind === 'attempted' || effect.kind === 'settled')
+        this.snapshots.update(effect.xid)
       if (effect.kind === 'settled') this.#settleWaiters.settle(effect.xid, effect.status)
       else if (effect.kind === 'drive' && this.#phaseTwo.isDelayedByOthers(effect.xid)) {
         // The commit is decided, so its manager need not wait for another transaction's failures.

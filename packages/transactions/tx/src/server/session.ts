@@ -58,6 +58,7 @@ import { readOrphan } from '../protocol/orphan.ts'
 import { decodeProof, decodeToken, proofAudience } from '../protocol/proof.ts'
 import { appendRefusal, explainUnknownCaller } from '../protocol/refusal.ts'
 import { beginNotice, decodeReservation } from '../protocol/reservation.ts'
+import { decodeSnapshotRequest, encodeSnapshotMessage } from '../protocol/snapshot.ts'
 import type { BeginReply } from './begins.ts'
 import { BranchEndCall } from './branch-end-call.ts'
 import { findBranchOwner } from './branch-owner.ts'
@@ -72,6 +73,7 @@ import { carriesReads, serveReads } from './read-requests.ts'
 import type { RelatedIds } from './related-ids.ts'
 import { acceptNotice, beginBefore, findXidToBegin } from './reserved-requests.ts'
 import type { Reply } from './settle-waiters.ts'
+import type { SnapshotReply } from './snapshot-requests.ts'
 
 /**
  * The Seata version that the coordinator reports: the newest whose behaviour it implements. Clients
@@ -251,7 +253,8 @@ export class Session implements Channel {
       case MessageType.GlobalStatus:
         if (message.extraData.startsWith(beginNotice))
           return acceptNotice(this.#shell, this, message, this.#statusReply(message, respond))
-        return this.#sendStatus(message, respond)
+        if (!this.#serveSnapshot(message, respond)) this.#sendStatus(message, respond)
+        return
       case MessageType.GlobalReport:
         return this.#globalReport(message, respond)
       case MessageType.GlobalLockQuery:
@@ -287,6 +290,20 @@ export class Session implements Channel {
       if (result?.holder === undefined) reply(error, result)
       else respond(buildReadRefusal(message.type, encodeHolder(result.holder), this.#version))
     })
+  }
+
+  /** Returns false for another kind of status request. */
+  #serveSnapshot({ type, extraData }: GlobalStatusRequest, respond: Respond): boolean {
+    const request = decodeSnapshotRequest(extraData)
+    if (request === undefined) return false
+    const denial = request.kind === 'pause' ? this.rights.checkPause(request) : undefined
+    const reply: SnapshotReply = (error, response) => {
+      if (response === undefined) this.fail(type, error!, respond)
+      else respond(buildReadRefusal(type, encodeSnapshotMessage(response), this.#version))
+    }
+    if (denial === undefined) this.#shell.snapshots.serve(request, reply)
+    else reply(denial)
+    return true
   }
 
   #begin(message: GlobalBeginRequest, respond: Respond): void {
@@ -355,7 +372,8 @@ export class Session implements Channel {
   #confirmBranch(message: BranchRegisterRequest, branchId: number, respond: Respond): void {
     const type = MessageType.BranchRegisterResult
     const conflict = this.relatedIds?.findRefusal(message)
-    if (!conflict) return respond({ type, ...success, branchId })
+    const confirm = (): void => respond({ type, ...success, branchId })
+    if (!conflict) return this.#shell.snapshots.admitBranch(message, confirm)
     this.#shell.withdrawBranch(message.xid, branchId, () =>
       respond({ type, ...this.#buildResult(conflict), branchId: 0 }),
     )
