@@ -56,7 +56,9 @@ export async function startSettee({ cluster, folder, stack }: BenchContext): Pro
   ])
   stack.defer(() => child.stop())
   const { pathname } = new URL(urls[shards[0]]!)
-  const url = new URL(`mysql://bench:${password}@127.0.0.1:${Number(child.ready)}${pathname}`)
+  const url = new URL(
+    `${cluster.kind}://bench:${password}@127.0.0.1:${Number(child.ready)}${pathname}`,
+  )
   async function cpuUs(): Promise<number> {
     // The coordinator runs in this process, which does little else during a run.
     const { user, system } = process.cpuUsage()
