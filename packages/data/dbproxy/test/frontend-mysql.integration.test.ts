@@ -53,7 +53,7 @@ test('the sharded pool has the API of its pools and the size of the smallest, an
   const [s0, s1] = [5, 2].map((connectionLimit, index) =>
     mysql.createPool({ uri: cluster.urls[`s${index}`]!, connectionLimit }),
   ) as [mysql.Pool, mysql.Pool]
-  const pool = sharded({ rules, pools: { s0, s1 } })
+  const pool = sharded({ rules, pools: { s0, s1 }, tx: cluster.tx })
   let connectionCount = 0
   pool.on('connection', (connection) => {
     connectionCount++
@@ -219,7 +219,12 @@ test('an unread stream applies backpressure to the servers, and can be abandoned
 test('groups that are merged in batches need no second connection from a full pool', async (t) => {
   await resetItems(cluster)
   await askEach(cluster, moreItems)
-  const pool = sharded({ rules, pools: poolsOf({ connectionLimit: 1 }), maxMergeBytes: 200_000 })
+  const pool = sharded({
+    rules,
+    pools: poolsOf({ connectionLimit: 1 }),
+    tx: cluster.tx,
+    maxMergeBytes: 200_000,
+  })
   t.after(() => pool.end())
   const [rows] = await pool.query<RowDataPacket[]>('SELECT id, count(*) FROM item GROUP BY id')
   assert.equal(rows.length, 1204)
@@ -242,7 +247,7 @@ test('lost idle connections are replaced, and a statement that loses its connect
   const pools = poolsOf({ connectionLimit: 1 })
   const opened: mysql.PoolConnection[] = []
   for (const one of Object.values(pools)) one.pool.on('connection', (made) => opened.push(made))
-  const pool = sharded({ rules, pools })
+  const pool = sharded({ rules, pools, tx: cluster.tx })
   t.after(() => pool.end())
   async function kill(): Promise<void> {
     for (const one of opened.splice(0)) {
@@ -266,7 +271,7 @@ test('lost idle connections are replaced, and a statement that loses its connect
 
 test('connections of shardedDriver go to the shards, and read rows with their own settings', async (t) => {
   await resetItems(cluster)
-  const driver = shardedDriver(mysql, { rules, pools: poolsOf() })
+  const driver = shardedDriver(mysql, { rules, pools: poolsOf(), tx: cluster.tx })
   t.after(() => driver.end())
   const settings = { port: 1, dateStrings: true }
   for (const one of [driver.createConnection(settings), driver.createPool(settings)]) {

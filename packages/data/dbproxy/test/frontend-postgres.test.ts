@@ -178,7 +178,12 @@ test('the servers wait while a cursor over several shards is not read', async (t
 test('groups that are merged in batches need no second connection from a full pool', async (t) => {
   await resetItems(cluster)
   await askEach(cluster, moreItems)
-  const pool = sharded({ rules, pools: poolsOf({ max: 1 }), maxMergeBytes: 200_000 })
+  const pool = sharded({
+    rules,
+    pools: poolsOf({ max: 1 }),
+    tx: cluster.tx,
+    maxMergeBytes: 200_000,
+  })
   t.after(() => pool.end())
   assert.equal((await pool.query('SELECT id, count(*) FROM item GROUP BY id')).rowCount, 1204)
 })
@@ -232,7 +237,7 @@ test('with allowExitOnIdle, a process exits without ending its pool', async () =
     import { sharded } from ${JSON.stringify(import.meta.resolve('../src/postgres.ts'))}
     const { rules, urls } = JSON.parse(process.argv[1])
     const open = (connectionString) => new pg.Pool({ connectionString, allowExitOnIdle: true, idleTimeoutMillis: 0 })
-    const pool = sharded({ rules, pools: { s0: open(urls.s0), s1: open(urls.s1) } })
+    const pool = sharded({ rules, pools: { s0: open(urls.s0), s1: open(urls.s1) }, snapshot: 'per-shard' })
     for (const _ of [1, 2]) process.stdout.write(String((await pool.query(${JSON.stringify(names)})).rowCount))`
   const args = ['--input-type=module', '-e', program, JSON.stringify({ rules, urls: cluster.urls })]
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname })
@@ -241,7 +246,7 @@ test('with allowExitOnIdle, a process exits without ending its pool', async () =
 
 test('the clients and pools of shardedDriver go to the shards, regardless of their address', async (t) => {
   await resetItems(cluster)
-  const driver = shardedDriver(pg, { rules, pools: poolsOf() })
+  const driver = shardedDriver(pg, { rules, pools: poolsOf(), tx: cluster.tx })
   t.after(() => driver.end())
   const client = new driver.Client({ port: 1 })
   await client.connect()

@@ -103,7 +103,7 @@ suite('pipelined XA statements', () => {
 })
 
 function testCosts(): void {
-  test("sysbench's read-write transaction takes 36 writes and at most 8 KB", async (t) => {
+  test("sysbench's read-write transaction takes 44 writes and at most 8 KB", async (t) => {
     const runs: string[][] = []
     // The first run opens connections, and another may coincide with a refresh of the catalog.
     for (let count = 0; count < 4; count++) {
@@ -112,7 +112,8 @@ function testCosts(): void {
     }
     const [writes] = runs.toSorted((one, other) => one.length - other.length)
     t.diagnostic(`${writes!.join('').length} bytes`)
-    assert.equal(writes!.length, 36, writes!.join('\n'))
+    // Eight of them begin the transaction and take its snapshot on the four shards.
+    assert.equal(writes!.length, 44, writes!.join('\n'))
     assert.ok(writes!.join('').length <= 8000)
     assert.deepEqual(await readSums(), [4, 0])
   })

@@ -159,7 +159,9 @@ test('Shards, with a move, and cross-shard and refused statements', async () => 
     .start({ argv: ['--url', url, `--config.copy-dir=${createTemporaryFolder(stack)}`] })
   stack.defer(() => app.stop())
   const monitor = monitorSharding(app.context)
-  const pool = stack.adopt(sharded({ rules, pools, monitor }), (one) => one.end())
+  const pool = stack.adopt(sharded({ rules, pools, snapshot: 'per-shard', monitor }), (one) =>
+    one.end(),
+  )
   await pool.query(`SELECT id AS "${oddText.slice(0, 50)}" FROM orders WHERE id > 1`)
   await assert.rejects(
     pool.query(`UPDATE orders AS "${oddText.slice(0, 50)}" SET id = 7 * random()`),

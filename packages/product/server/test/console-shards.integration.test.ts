@@ -95,7 +95,7 @@ const app = await createApp({ name: 'order' })
   .start({ argv: ['--url', plane.url, `--config.copy-dir=${folder}`] })
 stack.defer(() => app.stop())
 const pool = stack.adopt(
-  sharded({ rules, pools, monitor: { ...monitorSharding(ctx), tracer } }),
+  sharded({ rules, pools, snapshot: 'per-shard', monitor: { ...monitorSharding(ctx), tracer } }),
   (one) => one.end(),
 )
 

@@ -175,7 +175,7 @@ test('audit counts how the statements of a command are routed, and fails accordi
     import pg from 'pg'
     import { sharded } from '@settee/dbproxy/postgres'
     const [a, b] = process.argv.slice(1).map((connectionString) => new pg.Pool({ connectionString }))
-    const pool = sharded({ rules: ${JSON.stringify(rules)}, pools: { a, b } })
+    const pool = sharded({ rules: ${JSON.stringify(rules)}, pools: { a, b }, snapshot: 'per-shard' })
     await pool.query('SELECT * FROM orders WHERE id = 1')
     for (const n of [1, 2]) await pool.query('SELECT * FROM orders WHERE id <> ' + n)
     await pool.query('UPDATE orders SET id = 7').catch(() => {})

@@ -1,6 +1,8 @@
 /** The view that a session has of its engine. Sessions import this instead of engine.ts. */
 import type { CompiledRules } from '../core/layout.ts'
+import type { HoldCommit } from '../shards/commit-holds.ts'
 import type { Catalog } from './catalog.ts'
+import type { CommitPauses } from './commit-pauses.ts'
 import type { Ids, MoveWatch, Shard } from './components.ts'
 import type { Deadlocks } from './deadlocks.ts'
 import type { Dialect, ParseResult } from './dialect.ts'
@@ -25,5 +27,10 @@ export interface EngineContext {
   /** Undefined unless the rules declare a move. */
   readonly watch: MoveWatch | undefined
   readonly statistics: Statistics
+  readonly pauses: CommitPauses
+  /** Whether the user has turned the common snapshot off. */
+  readonly isPerShard: boolean
+  /** Undefined without a coordinator. */
+  readonly holdCommit: HoldCommit | undefined
   parse(text: string, mode: string): Promise<ParseResult>
 }

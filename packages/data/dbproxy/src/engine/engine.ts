@@ -18,8 +18,10 @@ import { checkStatementLimits } from '../core/statement-limits.ts'
 import { badOption, refuse } from '../errors.ts'
 import { openIds } from '../ids/ids.ts'
 import { watchMove } from '../move/watch.ts'
+import { addCommitHolds, type HoldCommit } from '../shards/commit-holds.ts'
 import { openShard } from '../shards/shard.ts'
 import { Catalog } from './catalog.ts'
+import { CommitPauses } from './commit-pauses.ts'
 import { Deadlocks } from './deadlocks.ts'
 import type { Dialect, ParseResult } from './dialect.ts'
 import type { EngineContext } from './engine-context.ts'
@@ -38,6 +40,7 @@ const optionNames: OptionNames<EngineOptions<object>> = {
   rules: true,
   pools: true,
   tx: true,
+  snapshot: true,
   onStatement: true,
   monitor: true,
   clock: true,
@@ -62,6 +65,9 @@ export class Engine implements EngineContext {
   readonly ids: Ids
   readonly watch: MoveWatch | undefined
   readonly statistics: Statistics
+  readonly pauses: CommitPauses
+  readonly isPerShard: boolean
+  readonly holdCommit: HoldCommit | undefined
   readonly monitoring: EngineWatch | undefined
   /**
    * Caches parsed transaction control statements, because BEGIN and COMMIT are as frequent as all
@@ -81,6 +87,9 @@ export class Engine implements EngineContext {
         `pools must have exactly one entry for each of the shards ${rules.shards.join(', ')}; "${mismatchedName}" is missing or unknown`,
       )
     }
+    const { snapshot = 'common' } = options
+    if (!['common', 'per-shard'].includes(snapshot))
+      throw badOption(`snapshot must be common or per-shard, not "${snapshot}"`)
     const limits = numberOptions('', options, limitTable, badOption)
     const sharedOptions = { dialect: dialect.name, rulesName: rules.name, tx, limits, clock }
     const shards = rules.shards.map((name) =>
@@ -92,6 +101,9 @@ export class Engine implements EngineContext {
     this.tx = tx
     this.onStatement = options.onStatement ?? auditListener()
     this.shards = shards
+    this.pauses = new CommitPauses(rules, tx, limits.connectTimeoutMs)
+    this.isPerShard = snapshot === 'per-shard'
+    this.holdCommit = tx && addCommitHolds(tx.resources, rules.name)
     this.catalog = new Catalog(dialect, rules, shards, clock)
     this.deadlocks = new Deadlocks({ ...sharedOptions, shards, lockWaitMs: limits.lockWaitMs })
     this.state = new StateWatch(dialect.name, shards, clock, () => this.catalog.forget())

@@ -11,10 +11,12 @@ import type { Insert } from '../core/outline.ts'
 import { textLiteral } from '../core/plan-update.ts'
 import { planStatement } from '../core/plan.ts'
 import type { WritePlan } from '../core/write-plan.ts'
-import { openOn, runQuery, readAll, sizeOf } from './links.ts'
+import { runQuery, readAll, sizeOf } from './links.ts'
 import type { Cell } from './ports.ts'
+import { closeAll, completedReader } from './read-shards.ts'
 import { readTraits } from './run-plan.ts'
 import type { SessionContext } from './session-context.ts'
+import { readInSnapshot } from './statement-snapshot.ts'
 import { readOperand } from './route-cache.ts'
 
 /**
@@ -49,21 +51,9 @@ export async function selectIntoValues(
   // could then refer to a different table.
   if (insert.rest.with.length > 0 && insert.rest.subqueries.length > 0) throw refusal
   const query = compose(sql, outline, [head, 'SELECT * FROM (', source, ') selected'])
-  const shards = await shardsOfSelect(session, query, execution)
-  if (shards === undefined) throw refusal
-  const rows: (readonly Cell[])[] = []
-  let types: readonly Cell[] = []
-  let remainingBytes = session.engine.limits.maxMergeBytes
-  for (const shard of shards) {
-    const heldLink = await session.acquire(shard, readTraits)
-    const reader = await openOn(heldLink, query, undefined)
-    const shardRows = await readAll(reader, remainingBytes)
-    remainingBytes -= sizeOf(shardRows)
-    for (const { hidden } of shardRows) rows.push(hidden)
-    if (shard !== shards[0]) continue
-    const names = reader.hiddenColumns.map(({ type }) => `pg_catalog.format_type(${type}, -1)`)
-    types = (await runQuery(heldLink, `SELECT ${names.join()}`))[0]!
-  }
+  const selectPlan = await planSelect(session, query, execution)
+  if (selectPlan === undefined) throw refusal
+  const { rows, types } = await readRows(session, query, selectPlan)
   const withSource = (newSource: Piece): Sql =>
     compose(sql, outline, [
       { start: head.end, end: source.start },
@@ -88,11 +78,54 @@ export async function selectIntoValues(
   return withSource(`VALUES ${rows.map((row) => `(${row.map(valueOf).join()})`).join()} `)
 }
 
-async function shardsOfSelect(
+interface SelectPlan {
+  readonly shards: readonly number[]
+  readonly locks: boolean
+}
+
+async function readRows(
+  session: SessionContext,
+  query: Sql,
+  { shards, locks }: SelectPlan,
+): Promise<{ rows: (readonly Cell[])[]; types: readonly Cell[] }> {
+  let rows: (readonly Cell[])[] = []
+  let types: readonly Cell[] = []
+  const reader = await readInSnapshot(session, {
+    shards,
+    text: query.text,
+    accessOn: () => ({ ...readTraits, reads: locks ? 'locked rows' : 'rows' }),
+    readsLater: false,
+    async run(heldLinks, open) {
+      const readers = await open(
+        heldLinks.map((heldLink) => ({ heldLink, sql: query, shape: undefined })),
+      )
+      let remainingBytes = session.engine.limits.maxMergeBytes
+      rows = []
+      try {
+        for (const shardReader of readers) {
+          const shardRows = await readAll(shardReader, remainingBytes)
+          remainingBytes -= sizeOf(shardRows)
+          for (const { hidden } of shardRows) rows.push(hidden)
+        }
+      } finally {
+        await closeAll(readers)
+      }
+      const names = readers[0]!.hiddenColumns.map(
+        ({ type }) => `pg_catalog.format_type(${type}, -1)`,
+      )
+      types = (await runQuery(heldLinks[0]!, `SELECT ${names.join()}`))[0]!
+      return completedReader(readers[0]!.summary)
+    },
+  })
+  await reader!.close()
+  return { rows, types }
+}
+
+async function planSelect(
   session: SessionContext,
   query: Sql,
   { context }: Execution,
-): Promise<readonly number[] | undefined> {
+): Promise<SelectPlan | undefined> {
   const parsed = await session.parse(query.text)
   if (parsed.kind !== 'one' || parsed.outline.body.kind !== 'select') return undefined
   const { outline } = parsed
@@ -107,6 +140,8 @@ async function shardsOfSelect(
     context,
     read: (operand, type) => readOperand(operand, type, query.values, session.frontend),
   })
-  if (plan.kind === 'one') return [plan.shard < 0 ? session.preferredShard : plan.shard]
-  return plan.kind === 'stream' ? plan.shards : undefined
+  const { locks } = parsed.outline.body
+  if (plan.kind === 'one')
+    return { shards: [plan.shard < 0 ? session.preferredShard : plan.shard], locks }
+  return plan.kind === 'stream' ? { shards: plan.shards, locks } : undefined
 }

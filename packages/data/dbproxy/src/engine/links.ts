@@ -30,6 +30,8 @@ export interface HeldLink {
   /** Set while the local transaction is under AT mode. Use {@link openOn} for its statements. */
   atBranch: AtBranch | undefined
   hasWritten: boolean
+  /** Whether the local transaction has run anything but plain reads. */
+  mayHoldLocks: boolean
 }
 
 export interface ReplayedSetting extends Statement {
@@ -44,11 +46,14 @@ export class Links {
   /** The connections to the primaries, by shard index. */
   readonly primaries: (HeldLink | undefined)[] = []
   settingCount = 0
+  /** Changes whenever the session's settings do. */
+  settingVersion = 0
   readonly #engine: EngineContext
   readonly #frontend: Frontend<Link>
   readonly #replicas = new Map<Server, HeldLink>()
   readonly #all = new Set<HeldLink>()
   #settings: (ReplayedSetting & { readonly number: number })[] = []
+  readonly #connecting = new Map<number, Promise<HeldLink>>()
   #isClosed = false
 
   constructor(engine: EngineContext, frontend: Frontend<Link>) {
@@ -64,13 +69,23 @@ export class Links {
    * Returns the connection to a shard's primary. A connection in a transaction is never replaced.
    */
   async primary(index: number): Promise<HeldLink> {
+    const heldLink = this.primaries[index]
+    if (heldLink?.localTransaction === undefined) return this.catchUp(await this.connect(index))
+    if (heldLink.rowLimit !== undefined) await setRowLimit(heldLink, undefined)
+    return heldLink
+  }
+
+  /** Like {@link primary}, but sends no settings. The caller need not wait for the result. */
+  connect(index: number): Promise<HeldLink> {
+    return this.#connecting.getOrInsertComputed(index, () =>
+      this.#connectToPrimary(index).finally(() => this.#connecting.delete(index)),
+    )
+  }
+
+  async #connectToPrimary(index: number): Promise<HeldLink> {
     const shard = this.#engine.shards[index]!
-    let heldLink = this.primaries[index]
-    if (heldLink?.localTransaction !== undefined) {
-      if (heldLink.rowLimit !== undefined) await setRowLimit(heldLink, undefined)
-      return heldLink
-    }
     await shard.ready()
+    let heldLink = this.primaries[index]
     if (heldLink !== undefined && (heldLink.link.isClosed || heldLink.server !== shard.primary)) {
       this.drop(heldLink)
       if (heldLink.isIrreplaceable) {
@@ -79,8 +94,7 @@ export class Links {
       }
       heldLink = undefined
     }
-    heldLink ??= this.primaries[index] = await this.open(index, shard.primary)
-    return this.catchUp(heldLink)
+    return heldLink ?? (this.primaries[index] = await this.open(index, shard.primary))
   }
 
   /**
@@ -119,6 +133,7 @@ export class Links {
       localTransaction: undefined,
       atBranch: undefined,
       rowLimit: undefined,
+      mayHoldLocks: false,
       ...flags,
     }
     this.#all.add(heldLink)
@@ -167,9 +182,14 @@ export class Links {
   keep(setting: ReplayedSetting, appliedLinks: readonly HeldLink[]): void {
     const supersededIndex = setting.readsVariables ? -1 : this.#findSuperseded(setting.name)
     if (supersededIndex >= 0) this.#settings.splice(supersededIndex, 1)
+    this.settingVersion++
     this.#settings.push({ ...setting, number: ++this.settingCount })
     for (const heldLink of appliedLinks)
       if (heldLink.settingCount === this.settingCount - 1) heldLink.settingCount++
+  }
+
+  hasSettingText(matches: (text: string) => boolean): boolean {
+    return this.#settings.some(({ text }) => matches(text))
   }
 
   hasSetting(name: string): boolean {
@@ -191,6 +211,7 @@ export class Links {
    */
   forgetSettings(keptLink: HeldLink): void {
     this.#settings = []
+    this.settingVersion++
     keptLink.isIrreplaceable = false
     for (const heldLink of this.#all) if (heldLink !== keptLink) this.drop(heldLink)
   }

@@ -55,8 +55,8 @@ export interface EngineOptions<Pool, Shard extends string = string> {
   /** The sharded pool takes ownership of these pools: it holds their connections and ends them. */
   readonly pools: Readonly<Record<NoInfer<Shard>, ShardPools<Pool>>>
   /**
-   * With `tx`, a write to several shards is one global transaction. Without it, such a write is
-   * refused.
+   * With `tx`, a write to several shards is one global transaction, and a read of several shards has
+   * a common snapshot. Without it, both are refused.
    */
   readonly tx?: TransactionHost & {
     run<Result>(
@@ -64,6 +64,11 @@ export interface EngineOptions<Pool, Shard extends string = string> {
       work: () => Promise<Result>,
     ): Promise<Result>
   }
+  /**
+   * With `per-shard`, reads across shards need no coordinator and may use replicas, but can see a
+   * transaction on only some of its shards. Default `common`.
+   */
+  readonly snapshot?: 'common' | 'per-shard'
   /** Maximum time to wait for a connection to a shard, in ms. Default 10,000. */
   readonly connectTimeoutMs?: number
   /**

@@ -46,7 +46,7 @@ export async function readGathered(
   const names = plan.naming && (await readColumnNames(heldLinks[0]!, plan.naming))
   const shape = { form, hiddenCount: plan.uses.length * width, isPartial: true }
   const readers = await openAll(
-    heldLinks,
+    readContext,
     plan.partial(names),
     plan.combination.by === 'engine' ? shape : undefined,
   )

@@ -17,12 +17,20 @@ export function chooseDescribingShard(
   return table.shards.includes(host) ? host : shards[0]!
 }
 
+/** Whether the client's statement also reads tables of the host, beside the gathered rows. */
+export function readsOnHost({ outline, tables }: GeneralPlan): boolean {
+  const starts = new Set(
+    tables.flatMap(({ references }) => references.map((one) => one.table.start)),
+  )
+  return outline.tables.some(({ start }) => !starts.has(start))
+}
+
 /** @param readContext has a connection for each of the plan's shards, in the same order. */
 export async function readGeneral(
   plan: GeneralPlan,
   readContext: ReadContext,
 ): Promise<Reader<unknown>> {
-  const { engine, heldLinks, form, transaction } = readContext
+  const { engine, heldLinks, form, transaction, open } = readContext
   const linkOn = (shard: number): HeldLink => heldLinks[plan.shards.indexOf(shard)]!
   const transfer = await engine.dialect.transfer(plan, (shard, { text, values }) =>
     runQuery(linkOn(shard), text, values),
@@ -30,7 +38,7 @@ export async function readGeneral(
   const { maxGatherRows, maxGatherBytes } = engine.limits
   const collector = new Collector(plan, maxGatherRows, maxGatherBytes, transfer.maxBytes)
   // One statement for each shard, so that its tables are read in one snapshot.
-  const reads = plan.shards.map(async (shard) => {
+  const requests = plan.shards.flatMap((shard) => {
     const unionBranches = transfer.queries.filter((_, at) =>
       plan.tables[at]!.shards.includes(shard),
     )
@@ -42,14 +50,16 @@ export async function readGeneral(
     ])
     const limitClause = plan.top === undefined ? ` LIMIT ${maxGatherRows + 1}` : ''
     const sql = compose(plan.sql, plan.outline, [unionSql, limitClause])
-    return collector.take(await openOn(linkOn(shard), sql, undefined))
+    return [{ heldLink: linkOn(shard), sql, shape: undefined }]
   })
-  const byShard = await settleAll(reads)
+  const byShard = await settleAll((await open(requests)).map((reader) => collector.take(reader)))
   const rows = plan.tables.map((_, at) => byShard.flatMap((tables) => tables[at] ?? []))
   const host = linkOn(plan.host)
-  const finalReader = await transfer.finish(rows, (sql) =>
-    openOn(host, sql, { form, hiddenCount: 0 }),
-  )
+  const finalReader = await transfer.finish(rows, async (sql) => {
+    const shape = { form, hiddenCount: 0 }
+    if (!readsOnHost(plan)) return openOn(host, sql, shape)
+    return (await open([{ heldLink: host, sql, shape }]))[0]!
+  })
   return readUnlimited(finalReader, transaction)
 }
 

@@ -4,7 +4,7 @@ import { fastPathSupport, type TypeUse } from '../core/fast-path-support.ts'
 import type { StreamPlan, Window } from '../core/select-plans.ts'
 import { dbproxyError } from '../errors.ts'
 import type { EngineContext } from './engine-context.ts'
-import { openOn, settleAll, type HeldLink, type Links } from './links.ts'
+import { settleAll, type HeldLink, type Links } from './links.ts'
 import { Merger } from './merge.ts'
 import { Sorter, type Row } from './sorter.ts'
 import type { Column, Link, LinkReader, Reader, Summary } from './ports.ts'
@@ -17,7 +17,17 @@ export interface ReadContext {
   readonly heldLinks: readonly HeldLink[]
   readonly form: unknown
   readonly transaction: Transaction | undefined
+  readonly open: OpenTogether
 }
+
+/** Opens statements on several shards, so that they read one snapshot. After an error, none is open. */
+export type OpenTogether = (
+  requests: readonly {
+    readonly heldLink: HeldLink
+    readonly sql: Sql
+    readonly shape: Parameters<Link['open']>[1]
+  }[],
+) => Promise<AnyReader[]>
 
 export type AnyReader = LinkReader<unknown, unknown>
 
@@ -53,10 +63,11 @@ export function readUnlimited(
  */
 export async function readStream(
   plan: StreamPlan,
-  { engine, heldLinks, form, transaction }: ReadContext,
+  readContext: ReadContext,
 ): Promise<Reader<unknown> | undefined> {
+  const { engine, heldLinks, form, transaction } = readContext
   const { dialect } = engine
-  const readers = await openAll(heldLinks, plan.sql, {
+  const readers = await openAll(readContext, plan.sql, {
     form,
     hiddenCount: plan.keys.length * dialect.expose.length,
   })
@@ -78,21 +89,24 @@ export async function readStream(
 }
 
 export async function openAll(
-  heldLinks: readonly HeldLink[],
+  { heldLinks, open }: ReadContext,
   sql: Sql,
   shape: Parameters<Link['open']>[1],
 ): Promise<AnyReader[]> {
-  const opening = heldLinks.map((heldLink) => openOn(heldLink, sql, shape))
-  try {
-    const readers = await settleAll(opening)
-    const mismatchIndex = readers.findIndex((reader) => !hasSameColumns(reader, readers[0]!))
-    if (mismatchIndex < 0) return readers
-    const message = `${heldLinks[0]!.server.name} and ${heldLinks[mismatchIndex]!.server.name} return different columns; make their table definitions identical`
-    throw dbproxyError('SETTEE_DBPROXY_SCHEMA_DIFFERS', message)
-  } catch (error) {
+  const readers = await open(heldLinks.map((heldLink) => ({ heldLink, sql, shape })))
+  const mismatchIndex = readers.findIndex((reader) => !hasSameColumns(reader, readers[0]!))
+  if (mismatchIndex < 0) return readers
+  await closeAll(readers)
+  const message = `${heldLinks[0]!.server.name} and ${heldLinks[mismatchIndex]!.server.name} return different columns; make their table definitions identical`
+  throw dbproxyError('SETTEE_DBPROXY_SCHEMA_DIFFERS', message)
+}
+
+/** Waits for all readers. If one fails, closes the others. */
+export function settleReaders(opening: readonly Promise<AnyReader>[]): Promise<AnyReader[]> {
+  return settleAll(opening).catch(async (error: unknown) => {
     await Promise.allSettled(opening.map(async (one) => (await one).close()))
     throw error
-  }
+  })
 }
 
 function hasSameColumns(one: AnyReader, other: AnyReader): boolean {

@@ -22,6 +22,11 @@ export interface Access {
   readonly isPlainRead: boolean
   /** A plain read that cannot hide a write in a view or in a function that the catalog lacks. */
   readonly hasNoEffects?: boolean
+  /**
+   * What a statement of the client reads. `no snapshot` is for statements such as SHOW and LOCK
+   * TABLE, for which PostgreSQL takes none. Undefined for writes, and for the engine's own queries.
+   */
+  readonly reads?: 'rows' | 'locked rows' | 'no rows' | 'no snapshot' | undefined
 }
 
 export interface Traits extends Access {

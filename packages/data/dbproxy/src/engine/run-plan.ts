@@ -11,11 +11,12 @@ import { claimKeys } from './claim-keys.ts'
 import type { HeldLink } from './links.ts'
 import type { Summary } from './ports.ts'
 import { firstStoredId, prepareWrite, type PreparedWrite } from './prepare-write.ts'
-import { readGeneral } from './read-general.ts'
+import { readGeneral, readsOnHost } from './read-general.ts'
 import { readGathered } from './read-gathered.ts'
 import { readStream } from './read-shards.ts'
 import { sequenceNameOf } from './sequence-calls.ts'
 import type { AnyCall, AnyOutcome, SessionContext } from './session-context.ts'
+import { readInSnapshot } from './statement-snapshot.ts'
 import type { Traits } from './route-cache.ts'
 import { writeShards, type WriteContext } from './write-shards.ts'
 
@@ -38,6 +39,8 @@ export const readTraits: Traits = {
   mayAutoIncrement: false,
   usesTime: false,
 }
+/** For SHOW and PostgreSQL's LOCK TABLE, which may precede the snapshot of a transaction. */
+export const utilityTraits: Traits = { ...readTraits, reads: 'no snapshot' }
 export const writeTraits: Traits = { ...readTraits, isWrite: true }
 
 export async function runPlan(
@@ -72,32 +75,30 @@ async function read(
     )
   }
   session.verdict = plan.shards.length > 1 ? 'scatter' : 'one'
-  const heldLinks: HeldLink[] = []
-  for (const shard of plan.shards) {
-    heldLinks.push(
-      await session.acquire(shard, shard === host ? traits : { ...traits, isWrite: false }),
-    )
-  }
-  session.lastLink = undefined
-  const { engine, links, transaction } = session
-  const readContext = { engine, links, transaction, heldLinks, form: call.form }
-  if (plan.kind === 'general') {
-    const reader = await readGeneral(plan, readContext).catch((error: unknown) => {
-      const cannotGather =
-        isSetteeError(error, 'SETTEE_DBPROXY_TOO_LARGE') ||
-        isSetteeError(error, 'SETTEE_DBPROXY_REFUSED')
-      if (plan.fallback === undefined || !cannotGather) throw error
-    })
-    if (reader === undefined) return read(session, plan.fallback!, runContext)
-    session.lastLink = heldLinks[plan.shards.indexOf(host)]
-    return { kind: 'read', reader }
-  }
-  const reader = await (plan.kind === 'stream'
-    ? readStream(plan, readContext)
-    : readGathered(plan, readContext))
-  return reader === undefined
-    ? read(session, plan.fallback!(), runContext)
-    : { kind: 'read', reader }
+  const reader = await readInSnapshot(session, {
+    shards: plan.shards,
+    text: call.text,
+    accessOn: (shard) => (shard === host ? traits : { ...traits, isWrite: false }),
+    readsLater: plan.kind === 'general' && readsOnHost(plan),
+    async run(heldLinks, open) {
+      session.lastLink = undefined
+      const { engine, links, transaction } = session
+      const readContext = { engine, links, transaction, heldLinks, open, form: call.form }
+      if (plan.kind === 'stream') return readStream(plan, readContext)
+      if (plan.kind !== 'general') return readGathered(plan, readContext)
+      const generalReader = await readGeneral(plan, readContext).catch((error: unknown) => {
+        const cannotGather =
+          isSetteeError(error, 'SETTEE_DBPROXY_TOO_LARGE') ||
+          isSetteeError(error, 'SETTEE_DBPROXY_REFUSED')
+        if (plan.fallback === undefined || !cannotGather) throw error
+        return undefined
+      })
+      session.lastLink = generalReader && heldLinks[plan.shards.indexOf(host)]
+      return generalReader
+    },
+  })
+  if (reader !== undefined) return { kind: 'read', reader }
+  return read(session, plan.kind === 'general' ? plan.fallback! : plan.fallback!(), runContext)
 }
 
 export async function forward(

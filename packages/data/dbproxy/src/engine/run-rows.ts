@@ -229,7 +229,9 @@ function traitsOf(
       (name) => tableOf(context, name) !== undefined && !context.definitions.views?.has(name.name),
     ) &&
     calls.every(({ name }) => isPure(context, name) || context.grammar.aggregates.has(name))
-  return { isWrite, isPlainRead, hasNoEffects, mayAutoIncrement }
+  const rows = body.kind === 'select' && body.locks ? 'locked rows' : 'rows'
+  const reads = body.kind !== 'select' ? undefined : tables.length === 0 ? 'no rows' : rows
+  return { isWrite, isPlainRead, hasNoEffects, reads, mayAutoIncrement }
 }
 
 /** Runs a statement that uses variables, sequences, session locks or the last insert id. */

@@ -15,7 +15,7 @@ import { runQuery, readAll, type HeldLink } from './links.ts'
 import { openSequences } from './open-sequences.ts'
 import type { LinkReader, LinkRow } from './ports.ts'
 import { completedReader } from './read-shards.ts'
-import { readTraits, write } from './run-plan.ts'
+import { utilityTraits, write } from './run-plan.ts'
 import type { AnyCall, AnyOutcome, SessionControl } from './session-context.ts'
 
 /** Returns undefined if all of the tables are only on the first shard. */
@@ -62,7 +62,7 @@ export async function runTableList(
   if (isMysql) await lockMysql(session, list, parts, call.text)
   else
     for (const { shard, sql } of parts)
-      await runQuery(await session.acquire(shard, readTraits), sql.text)
+      await runQuery(await session.acquire(shard, utilityTraits), sql.text)
   return lockOutcome()
 }
 

@@ -37,6 +37,9 @@ export interface SessionContext {
   contextOf(side: Side): Context
   side(): Promise<Side>
   acquire(shard: number, traits: Access): Promise<HeldLink>
+  acquireForSnapshot(shard: number, traits: Access): Promise<HeldLink>
+  /** Returns the open transaction. Without autocommit, begins one if none is open. */
+  ensureTransaction(): Transaction | undefined
   mustPrepare(shard: number): boolean
   syncLastInsertId(shard: number): Promise<void>
   markIrreplaceable(): void
@@ -56,8 +59,6 @@ export interface SessionControl extends SessionContext {
   cachedRouteOf(text: string): CachedRoute | undefined
   loadDefinitions(): Promise<void>
   checkUsable(): void
-  /** Returns the open transaction. Without autocommit, begins one if none is open. */
-  ensureTransaction(): Transaction | undefined
   control(control: Control, text: string): Promise<AnyOutcome>
   set(
     setting: Setting,

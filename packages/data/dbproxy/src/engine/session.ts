@@ -22,8 +22,9 @@ import type { Access, CachedRoute, Traits } from './route-cache.ts'
 import type { AnyOutcome, SessionControl } from './session-context.ts'
 import { findSharded, runStatement, shardToDescribe } from './statements.ts'
 import { ObservedStatement } from './statistics.ts'
-import { Transaction, type BeginOptions, type ReplayStep } from './transaction.ts'
+import { asksForSnapshot, Transaction, type BeginOptions, type ReplayStep } from './transaction.ts'
 
+const noRows: Access = { isWrite: false, isPlainRead: false, reads: 'no rows' }
 const commands = { savepoint: 'SAVEPOINT', release: 'RELEASE', back: 'ROLLBACK' } as const
 
 export class ShardedSession implements Session<unknown, unknown, unknown, Link> {
@@ -69,7 +70,7 @@ export class ShardedSession implements Session<unknown, unknown, unknown, Link> 
     const state = this.#state
     await state.ending
     state.checkUsable()
-    return (await state.acquire(0, { isWrite: false, isPlainRead: false })).link
+    return (await state.acquire(0, noRows)).link
   }
 
   async namesShardedTable(text: string): Promise<boolean> {
@@ -189,6 +190,8 @@ class SessionState implements SessionControl {
   /** The route of the current statement, for an audit. */
   verdict: Finding['verdict'] | undefined
   #observedStatement: ObservedStatement | undefined
+  /** The statement that is running. */
+  #text = ''
   #mode: string | undefined
   #nextTransactionSettings: string[] = []
 
@@ -224,6 +227,7 @@ class SessionState implements SessionControl {
       return undefined
     this.lastLink = heldLink
     this.lastResult = undefined
+    if (transaction !== undefined) heldLink.mayHoldLocks ||= !cachedRoute.isPlainRead
     if (this.frontend.isIntercepted === undefined || engine.statistics.callerSpan() === undefined) {
       engine.statistics.countForwarded(heldLink.shard)
     } else this.observe(text).recordShard(heldLink.shard, cachedRoute.isWrite)
@@ -233,6 +237,7 @@ class SessionState implements SessionControl {
   /** Counts and traces a statement until {@link endObserved}. */
   observe(text: string): ObservedStatement {
     this.endObserved()
+    this.#text = text
     const isInProcess = this.frontend.isIntercepted !== undefined
     return (this.#observedStatement = new ObservedStatement(
       this.engine.statistics,
@@ -285,16 +290,15 @@ class SessionState implements SessionControl {
     await runQuery(await links.primary(shard), `DO LAST_INSERT_ID(${id})`)
   }
 
-  #canForwardOn(
-    heldLink: HeldLink,
-    { isWrite, isPlainRead, mayAutoIncrement, usesTime }: Traits,
-  ): boolean {
+  #canForwardOn(heldLink: HeldLink, traits: Traits): boolean {
+    const { isWrite, isPlainRead, mayAutoIncrement, usesTime } = traits
     const { transaction } = this
     if (mayAutoIncrement && this.lastInsert !== heldLink.shard) return false
     if (heldLink.rowLimit !== this.rowLimit) return false
     if (transaction !== undefined) {
       if (usesTime && transaction.members[0] !== heldLink) return false
       if (!acceptsForwarded(heldLink)) return false
+      if (!transaction.snapshot.covers(heldLink.shard, traits)) return false
       const isLimited = heldLink.hasLockWait || isPlainRead || transaction.members.length === 1
       return !transaction.isFailed && isLimited && (heldLink.hasWritten || !isWrite)
     }
@@ -323,7 +327,8 @@ class SessionState implements SessionControl {
   }
 
   /** Returns the connection for a statement. If a transaction is open, the connection joins it. */
-  async acquire(shard: number, { isWrite, isPlainRead, hasNoEffects }: Access): Promise<HeldLink> {
+  async acquire(shard: number, access: Access): Promise<HeldLink> {
+    const { isWrite, isPlainRead, hasNoEffects } = access
     this.#observedStatement?.recordShard(shard, isWrite)
     const transaction = this.ensureTransaction()
     if (transaction === undefined) {
@@ -333,9 +338,28 @@ class SessionState implements SessionControl {
       for (const sql of this.#nextTransactionSettings.splice(0)) await runQuery(heldLink, sql)
       return heldLink
     }
+    const { snapshot } = transaction
+    if (!snapshot.covers(shard, access)) await snapshot.admit([shard], access, this.#text)
     const heldLink = await transaction.join(shard, isWrite, hasNoEffects)
+    heldLink.mayHoldLocks ||= !isPlainRead
     if (!isPlainRead) await transaction.limitWaits(heldLink)
     return heldLink
+  }
+
+  /**
+   * Like {@link acquire}, but returns a primary. On MySQL, that connection is outside of the
+   * transaction if it has no locks or changes there.
+   */
+  async acquireForSnapshot(shard: number, access: Access): Promise<HeldLink> {
+    const { transaction, links, engine } = this
+    if (transaction === undefined) return this.acquire(shard, { ...access, isPlainRead: false })
+    const member = transaction.members.find((one) => one.shard === shard)
+    const mustStay = member?.hasWritten === true || member?.mayHoldLocks === true
+    if (engine.dialect.name === 'postgres' || mustStay || access.isWrite || transaction.isBranch)
+      return this.acquire(shard, access)
+    this.#observedStatement?.recordShard(shard, false)
+    if (member !== undefined) await transaction.leave(member)
+    return links.primary(shard)
   }
 
   async parse(text: string): Promise<ParseResult> {
@@ -448,6 +472,7 @@ class SessionState implements SessionControl {
       const transaction = this.transaction ?? this.begin({ text, isReadOnly })
       if (transaction.isImplicit) transaction.begin = { text }
       transaction.isImplicit = false
+      if (isMysql && asksForSnapshot(transaction.begin)) await transaction.snapshot.takeNow(text)
       return outcomeOf(/^\s*START/i.test(text) ? 'START TRANSACTION' : 'BEGIN')
     }
     const transaction = this.ensureTransaction()
@@ -491,10 +516,11 @@ class SessionState implements SessionControl {
     if (isAutocommit && !this.isAutocommit) await this.end(true)
     const outlivesTransaction = scope === 'session'
     if (outlivesTransaction) this.links.checkSettingLimit(name)
-    const heldLink = await this.#linkToSet(
-      outlivesTransaction || resolve ? 0 : this.preferredShard,
-      outlivesTransaction,
-    )
+    const shard = outlivesTransaction || resolve ? 0 : this.preferredShard
+    // Unlike SET, PostgreSQL's SELECT set_config(…) takes the snapshot of its transaction.
+    if (outline.calls.some((one) => one.name === 'set_config'))
+      await this.transaction?.snapshot.admit([shard], noRows, text)
+    const heldLink = await this.#linkToSet(shard, outlivesTransaction)
     const readsVariables = !resolve && (outline.variables === 'reads' || readsSystemVariable(text))
     const usesRowLimit = this.engine.dialect.name === 'mysql' && /sql_select_limit/i.test(text)
     const reader = await runSettingOnLink(this, heldLink, call, usesRowLimit)

@@ -20,7 +20,7 @@ import { readAll } from './links.ts'
 import { completedReader } from './read-shards.ts'
 import type { Side } from './components.ts'
 import { limitRows } from './row-limit.ts'
-import { forward, readTraits, writeTraits } from './run-plan.ts'
+import { forward, utilityTraits, writeTraits } from './run-plan.ts'
 import { runWithRules } from './run-rows.ts'
 import { runSetting } from './run-setting.ts'
 import { runTableList, showTables, unlockTables, useDatabase } from './run-tables.ts'
@@ -177,7 +177,7 @@ async function dispatch(
   if (body.kind === 'report' || body.kind === 'last') {
     // A LIKE pattern may name the table, with escaped underscores.
     const shard = shardToDescribe(session, call.text.replaceAll(/\\{1,2}_/g, '_'))
-    return (await showTables(session, shard, call)) ?? forward(session, shard, readTraits, call)
+    return (await showTables(session, shard, call)) ?? forward(session, shard, utilityTraits, call)
   }
   const change = { text: call.text, isAtomic: session.engine.dialect.name === 'postgres' }
   const block =
@@ -222,7 +222,7 @@ function runOnFirstShard(
   call: AnyCall,
 ): Promise<AnyOutcome> {
   if (session.engine.dialect.name === 'mysql') return runUnanalyzed(session, call)
-  return forward(session, 0, action === 'truncate' ? writeTraits : readTraits, call)
+  return forward(session, 0, action === 'truncate' ? writeTraits : utilityTraits, call)
 }
 
 /**

@@ -18,6 +18,7 @@ import { runQuery, settleAll, type HeldLink, type ReplayedSetting, type Links } 
 import type { LocalTransaction, Side } from './components.ts'
 import type { Frontend, Joined, Statement } from './ports.ts'
 import { setRowLimit } from './row-limit.ts'
+import { TransactionSnapshot } from './transaction-snapshot.ts'
 
 export interface BeginOptions {
   /** The text of the client's BEGIN statement. */
@@ -68,6 +69,7 @@ export class Transaction {
   /** The global transaction that the client has named. */
   joined: Joined | undefined
   readonly members: HeldLink[] = []
+  readonly snapshot: TransactionSnapshot
   /** The tables whose sequences were opened before the transaction locked the tables. */
   readonly openedTables: Set<Table> = new Set()
   readonly #engine: EngineContext
@@ -88,6 +90,19 @@ export class Transaction {
     this.begin = begin
     this.isImplicit = begin.text === undefined
     this.#xid = frontend.isIntercepted && currentContext().xid
+    this.snapshot = new TransactionSnapshot(engine, links, this)
+  }
+
+  /** Whether AT mode or a wrapped pool must see the statements as the client has written them. */
+  get isBranch(): boolean {
+    return (
+      this.joined?.mode === 'at' ||
+      this.#engine.shards.some(({ primary }) => this.#isIntercepted(primary))
+    )
+  }
+
+  get settingTexts(): readonly string[] {
+    return this.#steps.flatMap(({ text, savepoint }) => (savepoint === undefined ? text : []))
   }
 
   get writerCount(): number {
@@ -158,6 +173,12 @@ export class Transaction {
     return heldLink
   }
 
+  /** Ends the local transaction of a shard that has no locks. The shard can join again. Never rejects. */
+  async leave(heldLink: HeldLink): Promise<void> {
+    const index = this.members.indexOf(heldLink)
+    if (index >= 0) await this.#rollBackOn(this.members.splice(index, 1)[0]!)
+  }
+
   #failOnLostLink({ server }: HeldLink): Error {
     this.isFailed = true
     return rolledBack(`the connection to ${server.name} was lost`)
@@ -168,7 +189,11 @@ export class Transaction {
   }
 
   async #beginOn(heldLink: HeldLink, mayDefer: boolean): Promise<void> {
-    const { text = 'START TRANSACTION', isReadOnly, before = [] } = this.begin
+    const { isReadOnly, before = [] } = this.begin
+    // Each shard would take its snapshot by itself. transaction-snapshot.ts takes them together.
+    const text = asksForSnapshot(this.begin)
+      ? `START TRANSACTION${isReadOnly === true ? ' READ ONLY' : ''}`
+      : (this.begin.text ?? 'START TRANSACTION')
     const run = (sql: string): ReturnType<typeof runQuery> => runQuery(heldLink, sql)
     this.sideAtBegin ??= this.#engine.watch?.side(true)
     try {
@@ -222,6 +247,7 @@ export class Transaction {
   }
 
   async savepoint({ action, savepoint }: Control, text: string): Promise<void> {
+    if (action === 'savepoint') this.snapshot.noteSavepoint(savepoint!)
     if (action === 'savepoint') return this.set({ text, values: [], savepoint: savepoint! })
     const at = this.#steps.findLastIndex((step) => step.savepoint === savepoint)
     // Lets the server report that the savepoint does not exist.
@@ -231,6 +257,7 @@ export class Transaction {
       action === 'back' ? index <= at : index < at || step.savepoint === undefined,
     )
     if (action !== 'back') return
+    this.snapshot.noteRollbackTo(savepoint!)
     this.isFailed = false
     this.definitions = undefined
     this.#forgetLockWaits()
@@ -317,12 +344,18 @@ export class Transaction {
       this.writerCount > 1
         ? tx?.resources.holdCommit?.(xid, 'a write to several shards')
         : undefined
-    for (const heldLink of this.members.filter(({ hasWritten }) => hasWritten)) {
+    const writers = this.members.filter(({ hasWritten }) => hasWritten)
+    // The coordinator cannot tell that the branches of wrapped pools belong to these shards.
+    const needsHold =
+      writers.length > 1 && writers.some(({ server }) => this.#isIntercepted(server))
+    const reportHold = needsHold ? await this.#engine.holdCommit?.(xid) : undefined
+    for (const heldLink of writers) {
       const mustPrepare = tx !== undefined && !this.#isIntercepted(heldLink.server)
       await (mustPrepare
         ? prepare(heldLink, xid)
         : end(heldLink, (localTransaction) => localTransaction.commit()))
     }
+    await reportHold?.()
     release?.()
   }
 
@@ -332,18 +365,24 @@ export class Transaction {
    */
   async rollback(): Promise<void> {
     this.#forgetLockWaits()
-    const ending = this.members.splice(0).map(async (heldLink) => {
-      heldLink.hasWritten = false
-      heldLink.atBranch = undefined
-      if (heldLink.localTransaction === undefined) return
-      await end(heldLink, (localTransaction) => localTransaction.rollback()).catch(() =>
-        this.#links.drop(heldLink),
-      )
-    })
-    await Promise.all(ending)
+    await Promise.all(this.members.splice(0).map((heldLink) => this.#rollBackOn(heldLink)))
     if (this.hasChangedSchema) this.#engine.catalog.forget()
     for (const work of this.onEnd.splice(0)) await work()
   }
+
+  async #rollBackOn(heldLink: HeldLink): Promise<void> {
+    heldLink.hasWritten = heldLink.mayHoldLocks = false
+    heldLink.atBranch = undefined
+    if (heldLink.localTransaction === undefined) return
+    await end(heldLink, (localTransaction) => localTransaction.rollback()).catch(() =>
+      this.#links.drop(heldLink),
+    )
+  }
+}
+
+/** MySQL: whether the transaction takes its snapshot at its begin. */
+export function asksForSnapshot({ text = '' }: BeginOptions): boolean {
+  return /^\s*(?:\/\*.*?\*\/\s*)*START\b.*\bCONSISTENT\s+SNAPSHOT/is.test(text)
 }
 
 async function end(

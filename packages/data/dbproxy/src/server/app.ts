@@ -63,7 +63,8 @@ function createProxy(ctx: AppContext, settings: ProxySettings): ModuleInstance {
     const { dialect, pools } = await openDatabases(settings, rules)
     const users = readUsers(settings)
     const modes = readBranchModes(settings)
-    const options = { rules, pools, tx, monitor, clock: ctx.clock, ...limitsOf(settings) }
+    const snapshot = settings.snapshot as 'common' | 'per-shard'
+    const options = { rules, pools, tx, snapshot, monitor, clock: ctx.clock, ...limitsOf(settings) }
     const engine = createEngine(await loadDialect(dialect), options)
     resources.defer(() => engine.close())
     const lockWaitMs = settings['global-lock-wait']

@@ -4,12 +4,7 @@
  * ../shards/branches.ts.
  */
 import { GlobalStatus, type Tx } from '@settee/tx/internal/client'
-import {
-  BranchStatus,
-  BranchType,
-  type Resource,
-  type ResourceHost,
-} from '@settee/tx/internal/resource'
+import type { Resource, ResourceHost } from '@settee/tx/internal/resource'
 import type { Shard } from '../engine/components.ts'
 import type { Engine } from '../engine/engine.ts'
 import type { AtDatabase, BranchMode, Joins, Server } from '../engine/ports.ts'
@@ -39,7 +34,7 @@ export async function openJoins(engine: Engine, tx: Tx, options: JoinOptions): P
   return {
     modes,
     isOpen: async (xid) => (await tx.getStatus(xid)) === GlobalStatus.Begin,
-    holdCommit: addCommitHolds(host, `dbproxy-commit:${engine.rules.name}`),
+    holdCommit: engine.holdCommit!,
     openAt: (xid, { shard, server, link }, local) =>
       databases[shard]!(server).openBranch(xid, link, local),
   }
@@ -68,22 +63,4 @@ function addAtResource(
     },
   })
   return databaseOf
-}
-
-/** A hold is an empty TCC branch. Until it reports success, a global commit becomes a rollback. */
-function addCommitHolds(host: ResourceHost, resourceId: string): Joins['holdCommit'] {
-  const branch = { resourceId, branchType: BranchType.TCC }
-  host.add({
-    ...branch,
-    commitBranch: async () => BranchStatus.PhaseTwo_Committed,
-    rollbackBranch: async () => BranchStatus.PhaseTwo_Rollbacked,
-    deleteUndoLogs: async () => {},
-    close: async () => {},
-  })
-  const registration = { ...branch, lockKeys: '', lockWaitMs: 0, holdsRowLocks: false }
-  return async (xid) => {
-    const branchId = await host.port.registerBranch({ ...registration, xid, reportsPhaseOne: true })
-    const report = { ...branch, branchId, status: BranchStatus.PhaseOne_Done }
-    return () => host.port.reportBranch(xid, report)
-  }
 }

@@ -30,6 +30,12 @@ export const proxySettings = {
     default: '',
     summary: 'Users that may connect, as NAME=PASSWORD,NAME=….',
   },
+  snapshot: {
+    type: 'string',
+    default: 'common',
+    summary:
+      'With per-shard, reads across shards need no coordinator and may use replicas, but can see a transaction on only some of its shards.',
+  },
   'branch-modes': {
     type: 'string',
     default: '',

@@ -2,6 +2,7 @@
  * One shard: its servers (replicas.ts) and its transactions (local-transaction.ts, branches.ts).
  */
 import { processLogger, type Clock, type Logger } from '@settee/kit/internal'
+import { shardResourceId } from '@settee/tx/internal/resource'
 import type { EngineOptions, Limits, ShardPools } from '../engine/options.ts'
 import type { Shard } from '../engine/components.ts'
 import type { DialectName } from '../engine/ports.ts'
@@ -64,7 +65,7 @@ export function openShard(options: ShardOptions): Shard {
       await branches?.close()
     },
   }
-  const resourceId = `dbproxy:${options.rulesName}/${name}`
+  const resourceId = shardResourceId(options.rulesName, name)
   const branches = tx && joinBranches(tx, { dialect, resourceId, servers, shard })
   return shard
 }

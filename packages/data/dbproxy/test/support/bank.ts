@@ -5,8 +5,6 @@
  */
 import assert from 'node:assert/strict'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import { untilExit } from '@settee/test-support/owner'
-import { forkNode, type TestProcess } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 import { freePort } from '@settee/databases/free-port'
 import { createSeededRandom, messageOf, sleep, type Random } from '@settee/kit'
@@ -15,6 +13,7 @@ import pg from 'pg'
 import { compileRules } from '../../src/core/layout.ts'
 import type { Placement, Rules } from '../../src/core/rules.ts'
 import type { DialectName } from '../../src/engine/ports.ts'
+import { Child, isRefusal } from './child.ts'
 import type { TestCluster } from './cluster.ts'
 
 export interface ProxyPlan {
@@ -238,16 +237,6 @@ export class Bank implements AsyncDisposable {
   }
 }
 
-/**
- * An error from a proxy means that the transfer did not commit, unless the error reports an
- * in-doubt outcome or ends the connection.
- */
-function isRefusal(error: unknown): boolean {
-  if (error instanceof pg.DatabaseError) return error.severity === 'ERROR' && error.code !== '08007'
-  const { sqlState, errno } = error as { readonly sqlState?: string; readonly errno?: number }
-  return sqlState !== undefined && errno !== 1180
-}
-
 function byFirst([one]: readonly number[], [other]: readonly number[]): number {
   return one! - other!
 }
@@ -263,33 +252,4 @@ async function connect({ kind, urls, shards }: TestCluster, port: number): Promi
   const client = new pg.Client(login).on('error', () => {})
   await client.connect()
   return { query: (sql) => client.query(sql), end: () => void client.end() }
-}
-
-/** A process that must not exit unless the test kills it. */
-class Child {
-  /** The first message from the process. */
-  output: unknown
-  process: TestProcess | undefined
-  readonly #script: URL
-  readonly #args: readonly string[]
-
-  constructor(script: string, args: readonly string[]) {
-    this.#script = new URL(script, import.meta.url)
-    this.#args = args
-  }
-
-  async restart(): Promise<void> {
-    if (this.process !== undefined) this.checkAlive()
-    await this.kill()
-    this.process = forkNode(untilExit, ['--no-warnings', this.#script, ...this.#args])
-    this.output = await this.process.nextMessage()
-  }
-
-  checkAlive(): void {
-    assert.equal(this.process?.child.exitCode, null, `${this.#script.pathname} exited unexpectedly`)
-  }
-
-  async kill(): Promise<void> {
-    await this.process?.kill()
-  }
 }

@@ -215,16 +215,16 @@ function testSessions(marked: (text: string) => string): void {
   })
 
   test('only the rows that pass the conditions count against the limits', async () => {
-    await using few = await openSqlClient(cluster, { rules, maxGatherRows: 4 })
+    await using few = await openSqlClient(cluster, { rules, tx: cluster.tx, maxGatherRows: 4 })
     const { error, message } = await few.runQuery(join)
     assert.equal(error, 'SETTEE_DBPROXY_TOO_LARGE')
     assert.match(message!, /maxGatherRows \(4\).*add a condition/)
     await compare(`${join} WHERE amount > 55 AND name <> 'Bo' ORDER BY 1`, [], few)
     // Each shard sends only its first rows.
-    await using first = await openSqlClient(cluster, { rules, maxGatherRows: 3 })
+    await using first = await openSqlClient(cluster, { rules, tx: cluster.tx, maxGatherRows: 3 })
     await compare('SELECT id, now() > now() FROM orders ORDER BY id LIMIT 0', [], first)
     await compare('SELECT id FROM orders ORDER BY state LIMIT 0', [], first)
-    await using small = await openSqlClient(cluster, { rules, maxGatherBytes: 20 })
+    await using small = await openSqlClient(cluster, { rules, tx: cluster.tx, maxGatherBytes: 20 })
     assert.match((await small.runQuery(join)).message!, /maxGatherBytes \(20\)/)
   })
 

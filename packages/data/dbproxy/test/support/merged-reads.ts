@@ -113,7 +113,14 @@ export function testMergedReads(flavour: DialectName | 'mariadb', step = 1): voi
       forms = [
         stack.use(await openSqlClient(relayed, { rules, tx: cluster.tx }, '', true)),
         stack.use(await openSqlClient(cluster, undefined, urls[1], true)),
-        stack.use(await openSqlClient(relayed, { rules, maxMergeBytes: 64_000 }, '', true)),
+        stack.use(
+          await openSqlClient(
+            relayed,
+            { rules, tx: proxy.cluster.tx, maxMergeBytes: 64_000 },
+            '',
+            true,
+          ),
+        ),
       ]
       await runOn(
         [one, ...forms],
@@ -202,7 +209,7 @@ function testChanges(kind: DialectName): void {
     await fill({ type: `varchar(9) COLLATE ${exact}, UNIQUE (x, id)`, values })
     await using small = await openSqlClient(
       proxy.relayed,
-      { rules, maxMergeBytes: 200_000 },
+      { rules, tx: proxy.cluster.tx, maxMergeBytes: 200_000 },
       '',
       true,
     )
@@ -225,7 +232,7 @@ function testWeightLimit(): void {
     await fill({ type: 'varchar(60) COLLATE utf8mb4_unicode_520_ci', values })
     await using small = await openSqlClient(
       proxy.relayed,
-      { rules, maxMergeBytes: 120_000 },
+      { rules, tx: proxy.cluster.tx, maxMergeBytes: 120_000 },
       '',
       true,
     )
@@ -244,7 +251,12 @@ function testWeightLimitInBatches(): void {
       [3_000_000, 'SELECT count(DISTINCT x) FROM t WHERE id >= ? GROUP BY g < 9'],
       [500_000, 'SELECT x v FROM t WHERE id >= ? GROUP BY x ORDER BY sum(g), x LIMIT 900'],
     ] as const) {
-      await using small = await openSqlClient(proxy.relayed, { rules, maxMergeBytes }, '', true)
+      await using small = await openSqlClient(
+        proxy.relayed,
+        { rules, tx: proxy.cluster.tx, maxMergeBytes },
+        '',
+        true,
+      )
       await compare(read, false, undefined, [small])
       assert.ok(proxy.sent.join('').includes('DENSE_RANK'), read)
     }

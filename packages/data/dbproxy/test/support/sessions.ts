@@ -151,7 +151,7 @@ function testCommits(): void {
     await using alone = await openSqlClient(cluster, { rules })
     await fails('UPDATE account SET money = 1', /requires a coordinator/, alone)
     await run('BEGIN', alone)
-    await run('SELECT count(*) FROM account', alone)
+    await run('/* settee:per-shard */ SELECT count(*) FROM account', alone)
     await run('UPDATE account SET money = 1 WHERE id = 1', alone)
     await run('COMMIT', alone)
     await run('BEGIN', alone)
@@ -176,7 +176,7 @@ function testCommits(): void {
 
 function testState(): void {
   test('a setting holds on shards that were used before it, and after it', async () => {
-    await using fresh = await openSqlClient(cluster, { rules })
+    await using fresh = await openSqlClient(cluster, { rules, tx: cluster.tx })
     const zone = isPostgres ? "current_setting('TimeZone')" : '@@time_zone'
     const name = isPostgres ? 'Asia/Tokyo' : '+09:00'
     const runQuery = (): Promise<string[]> => run(`SELECT ${zone} FROM account`, fresh)
@@ -213,7 +213,11 @@ function testState(): void {
   test('groups that exceed the memory limit are merged in batches', async () => {
     const rows = Array.from({ length: 12_000 }, (_, at) => `(${at % 4}, ${at}, 'w${at % 5999}')`)
     await run(`INSERT INTO many VALUES ${rows.join()}`)
-    await using small = await openSqlClient(cluster, { rules, maxMergeBytes: 400_000 })
+    await using small = await openSqlClient(cluster, {
+      rules,
+      tx: cluster.tx,
+      maxMergeBytes: 400_000,
+    })
     const grouped = 'SELECT word, count(*), max(n) FROM many GROUP BY word'
     const all = await run(`${grouped} ORDER BY word DESC`, small)
     assert.deepEqual([all.length, new Set(all.map((row) => row.split(' ')[0])).size], [5999, 5999])
@@ -263,7 +267,7 @@ function testEdges(): void {
 
   test('locks on a broadcast table conflict, whichever shard the sessions used before', async () => {
     await run("INSERT INTO country VALUES ('de', '2026-01-01')")
-    await using other = await openSqlClient(cluster, { rules })
+    await using other = await openSqlClient(cluster, { rules, tx: cluster.tx })
     for (const [at, one] of [client, other].entries()) {
       await run('BEGIN', one)
       await run(`SELECT 1 FROM account WHERE id = ${at + 1}`, one)

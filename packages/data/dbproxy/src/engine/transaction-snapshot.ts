@@ -1,0 +1,296 @@
+/**
+ * Keeps the isolation level of a transaction across shards.
+ *
+ * At REPEATABLE READ, all shards must take their snapshots together, at the first read. Only later
+ * does it turn out whether the transaction needs a second shard, so the engine learns that for each
+ * first statement. A transaction without early snapshots may use a second shard only if nothing has
+ * committed on several shards since it began; otherwise it fails, and its next run takes them.
+ */
+import { setTimeout as pause } from 'node:timers/promises'
+import { createParseCache } from '@settee/sql/internal/mysql'
+import { liftLiterals } from '@settee/sql/internal/text'
+import { mysqlBarrierDdl } from '@settee/tx'
+import { refuse, rolledBack } from '../errors.ts'
+import { openOwnTable } from '../shards/own-tables.ts'
+import { asksPerShard } from './commit-pauses.ts'
+import type { EngineContext } from './engine-context.ts'
+import {
+  guessIsolationLevel,
+  readIsolationLevel,
+  type IsolationLevel,
+  type IsolationSource,
+} from './isolation.ts'
+import { runQuery, settleAll, type HeldLink, type Links } from './links.ts'
+import type { Access } from './route-cache.ts'
+
+/** The members of `Transaction` that its snapshot uses. */
+interface Owner {
+  isFailed: boolean
+  readonly begin: { readonly text?: string; readonly before?: readonly string[] }
+  readonly settingTexts: readonly string[]
+  readonly members: readonly HeldLink[]
+  join(shard: number, isWrite: boolean, hasNoEffects?: boolean): Promise<HeldLink>
+  leave(heldLink: HeldLink): Promise<void>
+}
+
+/** How many transactions take early snapshots: with a new first statement, and after one has needed them. */
+const earlyRuns = { atFirst: 20, afterNeed: 1000 }
+/** How long a transaction waits for a shard or a pause that it may not need, in ms. */
+const optionalWaitMs = 1000
+/** The remaining early runs, by the shape of the first statement. */
+const earlyRunsByEngine = new WeakMap<
+  EngineContext,
+  ReturnType<typeof createParseCache<{ count: number }>>
+>()
+
+export class TransactionSnapshot {
+  readonly #engine: EngineContext
+  readonly #links: Links
+  readonly #owner: Owner
+  readonly #isMysql: boolean
+  /** No snapshot is older, in ms of `performance.now()`. */
+  #sinceMs = performance.now()
+  /** The first statement that may have taken a snapshot. */
+  #firstText: string | undefined
+  #level: IsolationLevel | undefined
+  /** The shards whose rows the client has read. */
+  #readShards: ReadonlySet<number> = new Set()
+  /** The shards that have taken their snapshots together. */
+  #commonShards: ReadonlySet<number> = new Set()
+  /** MySQL: how far the transaction had come at each savepoint. */
+  readonly #savepoints = new Map<string, 'unused' | 'used' | 'read'>()
+  #isUsed = false
+
+  constructor(engine: EngineContext, links: Links, owner: Owner) {
+    this.#engine = engine
+    this.#links = links
+    this.#owner = owner
+    this.#isMysql = engine.dialect.name === 'mysql'
+  }
+
+  /** Whether each read across shards needs a snapshot of its own. Valid after {@link admit}. */
+  get isPerStatement(): boolean {
+    if (this.#level === 'read uncommitted') return !this.#isMysql
+    return this.#level === 'read committed'
+  }
+
+  /** Whether a statement may run on the shard without {@link admit}. */
+  covers(shard: number, access: Access): boolean {
+    if (!this.#takesSnapshot(access)) return this.#isUsed
+    if (this.#firstText === undefined) return false
+    return this.#readShards.has(shard) || !this.#readsRows(access)
+  }
+
+  /**
+   * Call it before a statement runs on these shards.
+   * @throws SETTEE_DBPROXY_REFUSED, SETTEE_DBPROXY_ROLLED_BACK, SETTEE_DBPROXY_UNAVAILABLE.
+   */
+  async admit(shards: readonly number[], access: Access, text: string): Promise<void> {
+    this.#isUsed = true
+    if (!this.#takesSnapshot(access)) return
+    const readShards = this.#readShards.union(new Set(this.#readsRows(access) ? shards : []))
+    const isCrossing = readShards.size > Math.max(this.#readShards.size, 1)
+    const isFirst = this.#firstText === undefined
+    if (!isFirst && !isCrossing) return void (this.#readShards = readShards)
+    const source = this.#sourceOn(shards[0]!)
+    if (isCrossing) this.#level ??= await readIsolationLevel(source)
+    if (isCrossing && this.#level === 'serializable' && !this.#isMysql)
+      throw this.#serializableError(readShards)
+    this.#firstText ??= text
+    if (this.isPerShard(text)) {
+      // A later statement without the hint must still be checked.
+      if (!isCrossing) this.#readShards = readShards
+      return
+    }
+    if (isCrossing && this.#level === 'repeatable read') {
+      this.#earlyRuns().count = earlyRuns.afterNeed
+      if (isFirst) await this.#takeTogether(shards, true)
+      if (!readShards.isSubsetOf(this.#commonShards)) await this.#takeLate(readShards)
+    } else if (isFirst && !isCrossing && (await this.#shouldTakeEarly(source))) {
+      await this.#takeTogether(shards, false)
+    }
+    this.#readShards = readShards
+  }
+
+  /** MySQL: takes the snapshots of START TRANSACTION WITH CONSISTENT SNAPSHOT. */
+  async takeNow(text: string): Promise<void> {
+    await this.admit([0], { isWrite: false, isPlainRead: true }, text)
+    if (
+      this.#commonShards.size > 0 ||
+      (await readIsolationLevel(this.#sourceOn(0))) !== 'repeatable read'
+    )
+      return
+    // Each shard then has at least its own snapshot from this moment.
+    for (const shard of this.#engine.shards.keys()) await this.#takeOn(shard)
+  }
+
+  /** Whether the user has asked to do without a common snapshot. */
+  isPerShard(text: string): boolean {
+    const { isPerShard } = this.#engine
+    return isPerShard || asksPerShard(text) || asksPerShard(this.#owner.begin.text ?? '')
+  }
+
+  noteSavepoint(name: string): void {
+    if (!this.#isMysql) return
+    const progress = this.#isUsed ? 'used' : 'unused'
+    this.#savepoints.set(name, this.#firstText === undefined ? progress : 'read')
+  }
+
+  /** MySQL ends the snapshot of a shard that had used no table before the savepoint. */
+  noteRollbackTo(name: string): void {
+    const progress = this.#savepoints.get(name)
+    if (progress === undefined || this.#firstText === undefined) return
+    if (progress !== 'read') this.#commonShards = new Set()
+    this.#readShards = this.#readShards.intersection(this.#commonShards)
+    if (progress !== 'unused') return
+    this.#firstText = undefined
+    this.#sinceMs = performance.now()
+  }
+
+  #takesSnapshot({ isWrite, reads }: Access): boolean {
+    if (reads === 'no snapshot' || this.#engine.shards.length === 1) return false
+    return !this.#isMysql || reads === 'rows' || (reads === undefined && !isWrite)
+  }
+
+  /** Whether the client's statement depends on the shard's snapshot. */
+  #readsRows({ isWrite, reads }: Access): boolean {
+    if (reads === undefined) return isWrite && !this.#isMysql
+    return reads === 'rows' || reads === 'locked rows'
+  }
+
+  #sourceOn(shard: number): IsolationSource {
+    const { begin, settingTexts, members } = this.#owner
+    return {
+      engine: this.#engine,
+      links: this.#links,
+      beginTexts: [...(begin.before ?? []), begin.text ?? ''],
+      settingTexts,
+      join: () => this.#owner.join(members[0]?.shard ?? shard, false, true),
+    }
+  }
+
+  /** A dump or a report, which cannot be expected to run again. */
+  get #isForReading(): boolean {
+    const { beginTexts, settingTexts } = this.#sourceOn(0)
+    return [...beginTexts, ...settingTexts].some((text) =>
+      /CONSISTENT\s+SNAPSHOT|READ\s+ONLY/i.test(text),
+    )
+  }
+
+  #earlyRuns(): { count: number } {
+    const cache = earlyRunsByEngine.getOrInsertComputed(this.#engine, () =>
+      createParseCache({ maxBytes: 2 ** 22 }),
+    )
+    const text = this.#firstText!
+    const shape = (liftLiterals(text, this.#engine.dialect.name)?.shape ?? text).slice(0, 1000)
+    const runs = cache.get(shape) ?? { count: earlyRuns.atFirst }
+    if (cache.get(shape) === undefined) cache.set(shape, runs, 100 + 2 * shape.length)
+    return runs
+  }
+
+  async #shouldTakeEarly(source: IsolationSource): Promise<boolean> {
+    if (!this.#engine.pauses.isAvailable) return false
+    if ((await guessIsolationLevel(source)) !== 'repeatable read') return false
+    if (!this.#isForReading) {
+      const runs = this.#earlyRuns()
+      if (runs.count === 0) return false
+      runs.count--
+    }
+    return (this.#level = await readIsolationLevel(source)) === 'repeatable read'
+  }
+
+  /**
+   * Takes a snapshot on `shards`, and on all other shards that respond.
+   * @param isNeeded if false, the transaction goes on without a pause that it does not get.
+   */
+  async #takeTogether(shards: readonly number[], isNeeded: boolean): Promise<void> {
+    const owner = this.#owner
+    for (const shard of shards) await owner.join(shard, false)
+    const ownLinks = [...owner.members]
+    const otherLinks = await this.#joinOthers()
+    const heldLinks = [...ownLinks, ...otherLinks]
+    const texts = new Map<HeldLink, string>()
+    let resume
+    try {
+      for (const heldLink of heldLinks) texts.set(heldLink, await this.#snapshotSql(heldLink))
+      resume = await this.#engine.pauses.pause(
+        heldLinks.map(({ shard }) => shard).toSorted((one, other) => one - other),
+        isNeeded || this.#isForReading ? {} : { waitMs: optionalWaitMs },
+      )
+    } catch (error) {
+      await Promise.all(otherLinks.map((heldLink) => owner.leave(heldLink)))
+      if (!isNeeded) return
+      owner.isFailed = true
+      throw error
+    }
+    const take = (heldLink: HeldLink): Promise<unknown> => runQuery(heldLink, texts.get(heldLink)!)
+    await settleAll([
+      ...ownLinks.map(take),
+      ...otherLinks.map((heldLink) => this.#tryOn(heldLink, () => take(heldLink))),
+    ]).finally(() => void resume())
+    if (await resume()) this.#commonShards = new Set(owner.members.map(({ shard }) => shard))
+  }
+
+  async #joinOthers(): Promise<HeldLink[]> {
+    const [owner, links] = [this.#owner, this.#links]
+    const shards = this.#engine.shards
+      .keys()
+      .filter((shard) => !owner.members.some((one) => one.shard === shard))
+    const joining = shards.map(async (shard) => {
+      const timeout = pause(optionalWaitMs, undefined, { ref: false })
+      const heldLink = await Promise.race([links.connect(shard).catch(() => {}), timeout])
+      const isJoined = heldLink && (await this.#tryOn(heldLink, () => owner.join(shard, false)))
+      return isJoined === true ? [heldLink!] : []
+    })
+    return (await Promise.all(joining.toArray())).flat()
+  }
+
+  /** Runs `work` on a shard that the transaction may not need, and leaves that shard if it fails. */
+  async #tryOn(heldLink: HeldLink, work: () => Promise<unknown>): Promise<boolean> {
+    const timer = heldLink.isIrreplaceable
+      ? undefined
+      : setTimeout(() => heldLink.link.close(false), optionalWaitMs)
+    try {
+      await work()
+      return true
+    } catch {
+      await this.#owner.leave(heldLink)
+      this.#owner.isFailed = false
+      return false
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+
+  async #takeLate(shards: ReadonlySet<number>): Promise<void> {
+    for (const shard of shards.difference(this.#readShards)) await this.#takeOn(shard)
+    if (await this.#engine.pauses.isIdleSince(this.#sinceMs)) return
+    this.#owner.isFailed = true
+    throw rolledBack(
+      'it reads several shards, whose snapshots would differ in a transaction that has committed since it began',
+    )
+  }
+
+  async #takeOn(shard: number): Promise<void> {
+    const heldLink = await this.#owner.join(shard, false)
+    const sql = await this.#snapshotSql(heldLink)
+    await runQuery(heldLink, sql)
+  }
+
+  /** In an XA transaction of MySQL, only the read of a table takes a snapshot. */
+  async #snapshotSql({ server }: HeldLink): Promise<string> {
+    if (!this.#isMysql) return 'SELECT 1'
+    const barrier = { name: 'settee_barrier', ddl: () => mysqlBarrierDdl() }
+    // The function keeps the result out of MariaDB's query cache.
+    return `SELECT CONNECTION_ID() FROM ${await openOwnTable('mysql', server, barrier)} LIMIT 1`
+  }
+
+  #serializableError(shards: ReadonlySet<number>): Error {
+    const names = [...shards].map((shard) => `"${this.#engine.rules.shards[shard]}"`).join(' and ')
+    return refuse(
+      0,
+      `the SERIALIZABLE transaction would use the shards ${names}, and each would see only its own conflicts`,
+      'use REPEATABLE READ or READ COMMITTED, and read the rows that a decision depends on with FOR UPDATE',
+    )
+  }
+}

@@ -1,0 +1,3 @@
+import { testSnapshots } from './support/snapshots.ts'
+
+testSnapshots('mysql')
