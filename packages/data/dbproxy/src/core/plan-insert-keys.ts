@@ -43,8 +43,9 @@ export function checkOfInsert(
     parts.every(({ column = '' }) => insert.conflict?.includes(column) ?? true)
   const upsertKeys = insert.mayConflict || insert.replaces ? keys.filter(isArbiter) : []
   const { hasReturning, target, mayConflict, replaces } = insert
+  const isUpdate = updatedKeys.length > 0
   const isCountExact = !mayConflict && !replaces
-  return { ...keyCheckOf(table, target, keys, execution), upsertKeys, hasReturning, isCountExact }
+  return { ...keyCheckOf(table, target, keys, execution), upsertKeys, hasReturning, isUpdate, isCountExact }
 }
 
 function findUpdatedKeys(insert: Insert, table: Table, { context }: Execution): UniqueKey[] {

@@ -36,6 +36,8 @@ export interface KeyCheck {
   readonly start: number
   readonly keys: readonly UniqueKey[]
   readonly hasTriggers: boolean
+  /** Whether it may change existing rows, whose new ids the sequences have not skipped. */
+  readonly isUpdate: boolean
   /** The keys for which the statement would skip, update or replace a row, instead of failing. */
   readonly upsertKeys: readonly UniqueKey[]
   /** PostgreSQL: whether the client has asked for rows, besides the addresses that are added. */

@@ -8,6 +8,7 @@
  * The client's transaction writes nothing for this, so it needs no coordinator.
  */
 import { isSetteeError } from '@settee/kit/internal'
+import { readInteger } from '../core/keys.ts'
 import { rowsPerQuery } from '../core/plan-unique.ts'
 import { textLiteral } from '../core/plan-update.ts'
 import type { UniqueKey } from '../core/key-definitions.ts'
@@ -15,6 +16,7 @@ import {
   duplicateKeyError,
   keyCellsSql,
   matchSql,
+  printValue,
   readKeyValues,
   type KeyValue,
 } from '../core/unique-keys.ts'
@@ -145,6 +147,7 @@ async function claimValues(scope: KeyScope, entries: readonly Entry[]): Promise<
   const { session, check, key } = scope
   const index = new GlobalIndex(session.engine, check.table, key)
   const digests = new Map(entries.map((entry) => [entry, index.digestOf(entry.value)]))
+  if (check.isUpdate) await skipIds(scope, entries)
   let pending = entries
   for (let attempt = 0; pending.length > 0; attempt++) {
     if (attempt === maxAttempts)
@@ -170,6 +173,16 @@ async function claimValues(scope: KeyScope, entries: readonly Entry[]): Promise<
     index,
     entries.length,
   )
+}
+
+/** A generated id is not claimed, so a sequence must not generate an id that a row has been given. */
+async function skipIds({ session, check, key }: KeyScope, entries: readonly Entry[]): Promise<void> {
+  for (const [column, kind] of Object.entries(check.table.ids)) {
+    const at = key.parts.findIndex((part) => part.column === column.toLowerCase())
+    if (kind !== 'sequence' || at < 0) continue
+    const ids = entries.flatMap(({ value }) => readInteger(printValue(value)[at]) ?? []).map(BigInt)
+    if (ids.length > 0) await session.engine.ids.exclude(check.table.name, column, ids, false)
+  }
 }
 
 async function checkOtherShards(scope: KeyScope, entries: readonly Entry[]): Promise<void> {

@@ -193,6 +193,18 @@ const postgres: Scenarios = {
     'INSERT INTO t VALUES (1, 1, 0)',
     fails('INSERT INTO t VALUES (101, 1, 0)'),
   ],
+  'a row that a policy hides': [
+    create('v int UNIQUE'),
+    'INSERT INTO t VALUES (1, 41), (2, 42)',
+    'DELETE FROM t WHERE user_id = 2',
+    'GRANT ALL ON t TO pg_monitor',
+    'ALTER TABLE t ENABLE ROW LEVEL SECURITY',
+    'CREATE POLICY own ON t USING (user_id = 101)',
+    'BEGIN',
+    'SET LOCAL ROLE pg_monitor',
+    'INSERT INTO t VALUES (101, 42)',
+    fails('INSERT INTO t VALUES (101, 41)'),
+  ],
   'a table that the transaction has created': [
     'BEGIN',
     create('v int UNIQUE'),

@@ -1,12 +1,19 @@
 /** Unique keys without the shard key, compared with one database and under concurrency. */
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, suite, test } from 'node:test'
+import { at as atMysql, mysqlUndoLogDdl } from '@settee/at/mysql'
+import { at as atPostgres, postgresUndoLogDdl } from '@settee/at/postgres'
 import { parseConfig, Secret } from '@settee/kit/internal'
 import { until } from '@settee/test-support/until'
+import mysql from 'mysql2/promise'
+import pg from 'pg'
 import { defineRules } from '../../src/core/layout.ts'
+import { sharded as shardedMysql } from '../../src/mysql.ts'
+import { sharded as shardedPostgres } from '../../src/postgres.ts'
 import { proxySettings, runCheck } from '../../src/proxy.ts'
 import { startTestCluster, type TestCluster, type TestClusterOptions } from './cluster.ts'
 import { openSqlClient, type SqlClient } from './differential.ts'
+import { connect, startProxy } from './joins.ts'
 import { begin, scenariosOf, type Server } from './unique-scenarios.ts'
 import type { Step } from './write-scenarios.ts'
 
@@ -42,6 +49,8 @@ export function testUniqueKeys(
         ...(startMysql && { startMysql }),
       })
       fixture.cluster = cluster
+      const undoLog = kind === 'postgres' ? postgresUndoLogDdl() : mysqlUndoLogDdl()
+      for (const url of Object.values(cluster.urls)) await cluster.runQuery(url, undoLog)
       fixture.one = await openSqlClient(cluster, undefined, await cluster.createDatabase())
       fixture.many = await openSqlClient(cluster, { rules, tx: cluster.tx })
     })
@@ -64,6 +73,8 @@ export function testUniqueKeys(
     testOpenTransactions(fixture)
     testOtherWork(fixture)
     testExistingData(fixture)
+    testProxy(fixture)
+    testWrappedPools(fixture)
     testIndex(fixture)
   })
 }
@@ -261,6 +272,71 @@ function testExistingData(fixture: Fixture): void {
   })
 }
 
+function testProxy(fixture: Fixture): void {
+  const { server, duplicate } = fixture
+
+  test('through the proxy, keys hold in joined transactions and in COPY', async () => {
+    const { many, cluster } = fixture
+    await run(many, 'CREATE TABLE t (user_id int, id int PRIMARY KEY, v varchar(9) UNIQUE)')
+    await using proxy = await startProxy(cluster, ['at', 'xa'], rules)
+    await using client = await connect(proxy.url)
+    const reason = new Error('the test rolls back')
+    for (const mode of ['at', 'xa']) {
+      await run(many, 'DELETE FROM t', "INSERT INTO t VALUES (1, 1, 'a')")
+      const joining = cluster.tx.run({ name: mode }, async () => {
+        await client.query('BEGIN')
+        await client.query('SELECT settee_join(?, ?)', cluster.tx.currentXid()!, mode)
+        await client.query('INSERT INTO t VALUES (?, ?, ?)', 101, 2, 'b')
+        const returning = server === 'postgres' ? ' RETURNING v' : ''
+        const updated = await client.query(`UPDATE t SET v = ? WHERE id = ?${returning}`, 'c', 2)
+        if (server === 'postgres') assert.deepEqual(updated, [{ v: 'c' }])
+        await client.query('SAVEPOINT a')
+        await assert.rejects(client.query('INSERT INTO t VALUES (?, ?, ?)', 102, 3, 'a'), { code: duplicate })
+        await client.query('ROLLBACK TO SAVEPOINT a')
+        await client.query('COMMIT')
+        throw reason
+      })
+      await assert.rejects(joining, reason)
+      await until(async () => (await countOn(fixture, 's1', 't')) === 0)
+      await client.query("INSERT INTO t VALUES (2, 2, 'c')")
+    }
+    if (server !== 'postgres') return
+    const { promise, resolve } = Promise.withResolvers<unknown>()
+    const copy = Object.assign(new pg.Query('COPY t FROM STDIN', resolve), {
+      handleCopyInResponse(connection: { sendCopyFromChunk(chunk: Buffer): void; endCopyFrom(): void }) {
+        connection.sendCopyFromChunk(Buffer.from('103\t9\ta\n'))
+        connection.endCopyFrom()
+      },
+    })
+    ;(client.driver as pg.Client).query(copy)
+    assert.partialDeepStrictEqual({ ...(await promise as object) }, { code: duplicate, constraint: 't_v_key' })
+  })
+}
+
+function testWrappedPools(fixture: Fixture): void {
+  const { server, duplicate } = fixture
+
+  test('in a pool under at(), keys hold, and a rollback frees its values', async () => {
+    const { many, cluster } = fixture
+    const { tx, urls } = cluster
+    await run(many, 'CREATE TABLE t (user_id int, id int PRIMARY KEY, v int UNIQUE)', 'INSERT INTO t VALUES (1, 1, 1)')
+    const poolsOf = <Pool>(openPool: (url: string) => Pool): Record<'s0' | 's1', Pool> => ({ s0: openPool(urls['s0']!), s1: openPool(urls['s1']!) })
+    const pool: { query(sql: string): Promise<unknown>; end(): Promise<void> } =
+      server === 'postgres'
+        ? shardedPostgres({ rules, tx, pools: poolsOf((connectionString) => atPostgres(tx, new pg.Pool({ connectionString }))) })
+        : shardedMysql({ rules, tx, pools: poolsOf((uri) => atMysql(tx, mysql.createPool({ uri }))) })
+    await using _ = { [Symbol.asyncDispose]: () => pool.end() }
+    const failing = tx.run({ name: 'at' }, async () => {
+      await pool.query('INSERT INTO t VALUES (101, 2, 2)')
+      await pool.query('UPDATE t SET v = 3 WHERE id = 2')
+      await pool.query('INSERT INTO t VALUES (2, 3, 3)')
+    })
+    await assert.rejects(failing, { code: duplicate })
+    await until(async () => (await countOn(fixture, 's1', 't')) === 0)
+    await pool.query('INSERT INTO t VALUES (2, 2, 3)')
+  })
+}
+
 function testIndex(fixture: Fixture): void {
   const { server, duplicate } = fixture
   const directly = (shard: string, sql: string): Promise<unknown> =>
@@ -313,6 +389,8 @@ function testIndex(fixture: Fixture): void {
     await directly('s1', 'DELETE FROM numbered')
     await directly('s0', "INSERT INTO numbered VALUES (2, 2, 'bö')")
     assert.equal(await lookUp('id = 2'), '2 scatter')
+    await run(client, 'UPDATE numbered SET id = 3 WHERE id = 1', 'INSERT INTO numbered (user_id) VALUES (101)')
+    assert.deepEqual(await run(client, 'SELECT count(DISTINCT id) FROM numbered'), ['3'])
   })
 
   test('the entries of deleted rows are removed', async () => {
