@@ -72,6 +72,8 @@ export async function claimKeys(
       readKeyValues(check.keys, row).map((value, at) => JSON.stringify([at, value]))
     const oldValues = new Set(oldRows.flatMap(describe))
     if (dialect.name === 'postgres') view = await holdLock(written.heldLink, check, holder)
+    // In MySQL, reading the rows back takes the snapshot of a transaction that has only written.
+    else if (!isAlone) await session.acquire(shard, { isWrite: false, isPlainRead: true })
     const read = dialect.name === 'postgres' ? readByAddress : readByValues
     for await (const rows of read(session, check, written)) {
       for (const [at, value] of rows.flatMap((row) => [

@@ -22,7 +22,7 @@ import type { SessionContext } from './session-context.ts'
 
 type Rows = readonly (readonly Cell[])[]
 
-const lockingRead = { isWrite: false, isPlainRead: false }
+const lockingRead = { isWrite: false, isPlainRead: false, reads: 'no snapshot' } as const
 
 /** One key that a statement has written. */
 export interface KeyScope {
