@@ -23,7 +23,8 @@ const mentionsLevel = (text: string): boolean => /isolation/i.test(text)
 const levelSql = {
   // Unlike a SELECT, SHOW takes no snapshot.
   postgres: 'SHOW transaction_isolation',
-  mysql: 'SELECT /*!80003 @@transaction_isolation */ /*M! @@tx_isolation */',
+  // The variable's name depends on the server, and AT mode refuses versioned comments.
+  mysql: "SHOW VARIABLES WHERE Variable_name IN ('transaction_isolation', 'tx_isolation')",
 }
 
 /** The default level of each session, until its next setting. */
@@ -36,7 +37,7 @@ export async function readIsolationLevel(source: IsolationSource): Promise<Isola
   if (known !== undefined) return known
   const { engine, links, beginTexts, settingTexts } = source
   const rows = await runQuery(await source.join(), levelSql[engine.dialect.name])
-  const level = parseLevel(rows[0]![0]!)!
+  const level = parseLevel(rows[0]!.at(-1)!)!
   if ([...beginTexts, ...settingTexts].some(mentionsLevel)) return level
   sessionLevels.set(links, { level, version: links.settingVersion })
   if (!links.hasSettingText(mentionsLevel)) usualLevels.set(engine, level)
