@@ -146,7 +146,7 @@ async function checkHidden({ cluster }: Subject): Promise<void> {
   }
   const write = 'UPDATE account SET money = 0 WHERE user_id = 1'
   await grant('SELECT, INSERT, UPDATE, DELETE')
-  assert.equal(await run('SELECT * FROM account'), undefined)
+  assert.equal(await run('SELECT * FROM account WHERE user_id = 1'), undefined)
   assert.match((await run(write))!, /GRANT TRIGGER, EXECUTE ON `\w+`\.\* TO 'plain'@'%'/)
   await grant('TRIGGER, EXECUTE')
   assert.equal(await run(write), undefined)
