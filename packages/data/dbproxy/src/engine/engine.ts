@@ -44,6 +44,7 @@ const optionNames: OptionNames<EngineOptions<object>> = {
   onStatement: true,
   monitor: true,
   clock: true,
+  isProbe: true,
 }
 
 /** Opens no connection. @throws SETTEE_DBPROXY_BAD_RULES, SETTEE_DBPROXY_BAD_OPTION. */
@@ -77,7 +78,7 @@ export class Engine implements EngineContext {
 
   constructor(dialect: Dialect, options: EngineOptions<object>) {
     checkOptionNames('sharded()', options, optionNames, badOption)
-    const { pools, tx, clock = systemClock } = options
+    const { pools, tx, clock = systemClock, isProbe = false } = options
     const rules = compileRules(options.rules)
     const mismatchedName = [...rules.shards, ...Object.keys(pools)].find(
       (name) => pools[name] === undefined || !rules.shards.includes(name),
@@ -93,7 +94,7 @@ export class Engine implements EngineContext {
     const limits = numberOptions('', options, limitTable, badOption)
     const sharedOptions = { dialect: dialect.name, rulesName: rules.name, tx, limits, clock }
     const shards = rules.shards.map((name) =>
-      openShard({ ...sharedOptions, name, pools: pools[name]! }),
+      openShard({ ...sharedOptions, name, pools: pools[name]!, isProbe }),
     )
     this.dialect = dialect
     this.rules = rules
@@ -107,6 +108,7 @@ export class Engine implements EngineContext {
     this.catalog = new Catalog(dialect, rules, shards, clock)
     this.deadlocks = new Deadlocks({ ...sharedOptions, shards, lockWaitMs: limits.lockWaitMs })
     this.state = new StateWatch(dialect.name, shards, clock, () => this.catalog.forget())
+    if (isProbe) this.state.goOnWithoutState()
     this.routeCache = new RouteCache(dialect, this.catalog, this.state)
     this.ids = openIds({
       dialect: dialect.name,

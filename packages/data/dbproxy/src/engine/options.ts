@@ -108,6 +108,11 @@ export interface EngineOptions<Pool, Shard extends string = string> {
   readonly monitor?: ShardingMonitor
   /** Default: the system clock. */
   readonly clock?: Clock
+  /**
+   * For a check that must leave no trace: the pool creates no tables, and records no rules.
+   * @internal
+   */
+  readonly isProbe?: boolean
 }
 
 export const limitTable = {

@@ -16,6 +16,8 @@ import type { Shard } from './components.ts'
 import type { DialectName } from './ports.ts'
 
 const pollMs = 200
+/** Each failed attempt costs a connection. */
+const retryMs = 1000
 /** A process that has run no statement for this long stops polling. */
 const idleMs = 60_000
 const registrationMs = 60_000
@@ -89,7 +91,7 @@ export class StateWatch {
     if (this.isCurrent(isWrite)) return
     if (this.#token === undefined) return this.#readAgain()
     const timeout = Promise.withResolvers<void>()
-    const timer = setTimeout(() => timeout.resolve(this.#goOnWithoutState()), maxWaitMs)
+    const timer = setTimeout(() => timeout.resolve(this.goOnWithoutState()), maxWaitMs)
     await Promise.race([this.#readAgain(), timeout.promise]).finally(() => clearTimeout(timer))
   }
 
@@ -162,9 +164,10 @@ export class StateWatch {
   #schedule(): void {
     clearTimeout(this.#timer)
     if (this.#isClosed) return
+    const delayMs = this.isUnreachable ? retryMs : pollMs
     // Uses an unreferenced timer, because a timer from `clock` would keep the process alive.
     if (this.#clock.monotonic() - this.#usedAt < idleMs)
-      this.#timer = setTimeout(() => void this.#readAgain().catch(() => {}), pollMs).unref()
+      this.#timer = setTimeout(() => void this.#readAgain().catch(() => {}), delayMs).unref()
     else if (this.isUnreachable) this.#trustedUntil = -Infinity
   }
 
@@ -207,7 +210,7 @@ export class StateWatch {
     const isRefused =
       hasCode(error, deniedErrors) ||
       (isSetteeError(error, 'SETTEE_DBPROXY_BAD_OPTION') && !hasCode(error.cause, readOnlyErrors))
-    if (!isRefused) return this.#goOnWithoutState()
+    if (!isRefused) return this.goOnWithoutState()
     this.#trustedUntil = -Infinity
     if (isSetteeError(error)) throw error
     throw badOption(
@@ -216,7 +219,8 @@ export class StateWatch {
     )
   }
 
-  #goOnWithoutState(): void {
+  /** Trusts what the process knows, until a read succeeds. */
+  goOnWithoutState(): void {
     this.isUnreachable = true
     this.#isChangingElsewhere = this.#isAddingKeysElsewhere = false
     this.#trustedUntil = Infinity

@@ -34,6 +34,8 @@ export interface BranchesOptions {
   readonly resourceId: string
   readonly servers: readonly Server[]
   readonly shard: Pick<Shard, 'primary' | 'ready'>
+  /** Whether `settee_barrier` must already exist. */
+  readonly isProbe?: boolean | undefined
 }
 
 interface ResourceUser extends Omit<Branches, 'resource'> {
@@ -80,13 +82,13 @@ export function joinBranches(tx: TransactionHost, options: BranchesOptions): Bra
 
 function createUser(
   host: ResourceHost,
-  { dialect, servers, shard }: BranchesOptions,
+  { dialect, servers, shard, isProbe }: BranchesOptions,
 ): ResourceUser {
   const { answers } = limitsOf(host, {})
   const databases = new Map<Server, PostgresDatabase | MysqlDatabase>()
   const open = (server: Server): PostgresDatabase | MysqlDatabase => {
     const { pool, name } = server
-    const openTable = (): Promise<string> => openOwnTable(dialect, server, barrierTable)
+    const openTable = isProbe ? undefined : () => openOwnTable(dialect, server, barrierTable)
     if (dialect === 'postgres') return new PostgresDatabase(pool as PgPool, answers, openTable)
     const source = sourceBeside(pool as Mysql2Pool)
     const database = source.address?.database

@@ -2,7 +2,8 @@
  * Finds and creates the tables that Settee keeps on a shard.
  *
  * On PostgreSQL they are in the schema `settee_shard`, where migration tools do not look. A table
- * that exists in the default schema stays there. On MySQL they are in the shard's database, because
+ * that exists in the default schema stays there. So do all if that schema is not `public`, because
+ * other applications may share the database. On MySQL they are in the shard's database, because
  * its user may be unable to create another one.
  */
 import { isSetteeError, messageOf } from '@settee/kit/internal'
@@ -79,8 +80,7 @@ export async function restoreOwnViews(server: Server): Promise<void> {
   const code = sharedNames.map(
     (name) => `IF pg_catalog.to_regclass('${name}') IS NULL
       AND pg_catalog.to_regclass('${ownSchema}.${name}') IS NOT NULL
-      AND pg_catalog.has_schema_privilege(pg_catalog.current_schema(), 'CREATE')
-      THEN ${createViewCode(name)} END IF;`,
+      AND ${mayCreateSql} THEN ${createViewCode(name)} END IF;`,
   )
   await server.runQuery(exclusively(code.join('\n')))
   forgetOwnTables(server)
@@ -125,7 +125,9 @@ async function findOrCreate(
       )
     }
   }
-  if (dialect === 'postgres') await closeShardTable(name, (text) => server.runQuery(text))
+  // The unqualified name is that of the view, whose schema may have further tables of Settee.
+  for (const one of dialect === 'postgres' ? [name, table.name] : [])
+    await closeShardTable(one, (text) => server.runQuery(text))
   return name
 }
 
@@ -135,13 +137,18 @@ async function findOrCreate(
  */
 const sharedNames = ['settee_barrier', 'settee_sequence']
 const defaultTablesSql = `FROM pg_catalog.pg_class WHERE relkind = 'r' AND pg_catalog.pg_table_is_visible(oid)
-  AND relname ~ '^(${sharedNames.join('|')}|${ownSchema}_.*)$'`
+  AND relname ~ '^(${sharedNames.join('|')}|${ownSchema}_.*)$'
+  AND pg_catalog.to_regclass('${ownSchema}.' || relname) IS NULL`
+
+const isPublicSql = "COALESCE(pg_catalog.current_schema(), 'public') = 'public'"
+const mayCreateSql = "pg_catalog.has_schema_privilege(pg_catalog.current_schema(), 'CREATE')"
 
 function findSql(name: string): string {
   return `SELECT pg_catalog.format('%I.%I', nspname, relname)
     FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
     WHERE relname = '${name}' AND relkind IN ('r', 'p')
-      AND (nspname = '${ownSchema}' OR nspname = ANY (pg_catalog.current_schemas(false)))
+      AND (nspname = ANY (pg_catalog.current_schemas(false)) OR nspname = '${ownSchema}'
+        AND (${isPublicSql} OR pg_catalog.to_regclass('${name}') IS NOT NULL OR NOT ${mayCreateSql}))
     ORDER BY nspname = '${ownSchema}' LIMIT 1`
 }
 
@@ -163,8 +170,9 @@ function createSql(table: OwnTable): string {
   const { name } = table
   const ddl = table.ddl('postgres').replace(/;?\s*$/, ';')
   return exclusively(`IF EXISTS (${findSql(name)}) THEN RETURN; END IF;
-    IF pg_catalog.has_schema_privilege(pg_catalog.current_schema(), 'CREATE') THEN
+    IF ${mayCreateSql} THEN
       ${ddl}
+      IF NOT ${isPublicSql} THEN RETURN; END IF;
       BEGIN
         ${createSchemaCode} ALTER TABLE ${name} SET SCHEMA ${ownSchema};
         ${sharedNames.includes(name) ? createViewCode(name) : ''}

@@ -20,6 +20,7 @@ export interface ShardOptions {
   readonly tx?: EngineOptions<object>['tx'] | undefined
   readonly limits: Pick<Limits, 'connectTimeoutMs' | 'replicaWaitMs'>
   readonly clock: Clock
+  readonly isProbe?: boolean
   /** Logs changes of a server's role or health. Default: process warnings. */
   readonly logger?: Logger | undefined
 }
@@ -66,6 +67,7 @@ export function openShard(options: ShardOptions): Shard {
     },
   }
   const resourceId = shardResourceId(options.rulesName, name)
-  const branches = tx && joinBranches(tx, { dialect, resourceId, servers, shard })
+  const branches =
+    tx && joinBranches(tx, { dialect, resourceId, servers, shard, isProbe: options.isProbe })
   return shard
 }

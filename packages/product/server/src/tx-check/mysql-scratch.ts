@@ -127,7 +127,8 @@ export class MysqlScratch implements Scratch {
   }
 
   openSharded(rules: Rules, tx: CheckTx): ShardedPool {
-    const pool = sharded({ rules, tx, pools: { a: this.#createPool(), b: this.#createPool() } })
+    const pools = { a: this.#createPool(), b: this.#createPool() }
+    const pool = sharded({ rules, tx, pools, isProbe: true })
     return {
       query: async (text) => (await pool.query(text))[0] as Row[],
       [Symbol.asyncDispose]: () => pool.end(),

@@ -152,7 +152,8 @@ export class PostgresScratch implements Scratch {
   }
 
   openSharded(rules: Rules, tx: CheckTx): ShardedPool {
-    const pool = sharded({ rules, tx, pools: { a: this.#createPool(), b: this.#createPool() } })
+    const pools = { a: this.#createPool(), b: this.#createPool() }
+    const pool = sharded({ rules, tx, pools, isProbe: true })
     return {
       query: async (text) => (await pool.query(text)).rows,
       [Symbol.asyncDispose]: () => pool.end(),
