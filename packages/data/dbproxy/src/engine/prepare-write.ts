@@ -60,7 +60,8 @@ async function lookUp(
   if (locks && session.transaction === undefined) session.begin({})
   // Outside of a transaction, a lookup is not marked as a plain read, because it could then go to a
   // replica.
-  const traits = { isWrite: false, isPlainRead: !locks && session.transaction !== undefined }
+  const isPlainRead = !locks && session.transaction !== undefined
+  const traits = { isWrite: false, isPlainRead, reads: locks ? 'locked rows' : undefined } as const
   const results: LookupResult[] = []
   const queryShard = async (heldLink: HeldLink): Promise<void> => {
     for (const [at, { shard, sql }] of queries.entries()) {

@@ -24,9 +24,10 @@ export interface Access {
   readonly hasNoEffects?: boolean
   /**
    * What a statement of the client reads. `no snapshot` is for statements such as SHOW and LOCK
-   * TABLE, for which PostgreSQL takes none. Undefined for writes, and for the engine's own queries.
+   * TABLE, for which PostgreSQL takes none. `written rows` is for a write whose rows the engine reads
+   * back. Undefined for other writes, and for the engine's own queries.
    */
-  readonly reads?: 'rows' | 'locked rows' | 'no rows' | 'no snapshot' | undefined
+  readonly reads?: 'rows' | 'locked rows' | 'written rows' | 'no rows' | 'no snapshot' | undefined
 }
 
 export interface Traits extends Access {

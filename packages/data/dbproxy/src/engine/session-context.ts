@@ -37,6 +37,7 @@ export interface SessionContext {
   contextOf(side: Side): Context
   side(): Promise<Side>
   acquire(shard: number, traits: Access): Promise<HeldLink>
+  admit(shards: readonly number[], traits: Access): Promise<void>
   acquireForSnapshot(shard: number, traits: Access): Promise<HeldLink>
   /** Returns the open transaction. Without autocommit, begins one if none is open. */
   ensureTransaction(): Transaction | undefined

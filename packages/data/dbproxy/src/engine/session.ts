@@ -338,12 +338,22 @@ class SessionState implements SessionControl {
       for (const sql of this.#nextTransactionSettings.splice(0)) await runQuery(heldLink, sql)
       return heldLink
     }
-    const { snapshot } = transaction
-    if (!snapshot.covers(shard, access)) await snapshot.admit([shard], access, this.#text)
+    await this.admit([shard], access)
     const heldLink = await transaction.join(shard, isWrite, hasNoEffects)
     heldLink.mayHoldLocks ||= !isPlainRead
     if (!isPlainRead) await transaction.limitWaits(heldLink)
     return heldLink
+  }
+
+  /** Keeps the isolation level of the transaction, if there is one, before it uses these shards. */
+  async admit(shards: readonly number[], access: Access): Promise<void> {
+    const { transaction } = this
+    if (transaction === undefined) return
+    // On MySQL, such a transaction has one statement, which is a write or has been admitted.
+    if (transaction.isImplicit && this.isAutocommit && this.engine.dialect.name === 'mysql') return
+    const { snapshot } = transaction
+    if (shards.some((shard) => !snapshot.covers(shard, access)))
+      await snapshot.admit(shards, access, this.#text)
   }
 
   /**

@@ -9,9 +9,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { createParseCache } from '@settee/sql/internal/mysql'
 import { liftLiterals } from '@settee/sql/internal/text'
-import { mysqlBarrierDdl } from '@settee/tx'
 import { refuse, rolledBack } from '../errors.ts'
-import { openOwnTable } from '../shards/own-tables.ts'
+import { barrierTable, openOwnTable } from '../shards/own-tables.ts'
 import { asksPerShard } from './commit-pauses.ts'
 import type { EngineContext } from './engine-context.ts'
 import {
@@ -149,12 +148,13 @@ export class TransactionSnapshot {
 
   #takesSnapshot({ isWrite, reads }: Access): boolean {
     if (reads === 'no snapshot' || this.#engine.shards.length === 1) return false
-    return !this.#isMysql || reads === 'rows' || (reads === undefined && !isWrite)
+    if (!this.#isMysql || reads === 'rows' || reads === 'written rows') return true
+    return reads === undefined && !isWrite
   }
 
   /** Whether the client's statement depends on the shard's snapshot. */
   #readsRows({ isWrite, reads }: Access): boolean {
-    if (reads === undefined) return isWrite && !this.#isMysql
+    if (reads === undefined || reads === 'written rows') return isWrite && !this.#isMysql
     return reads === 'rows' || reads === 'locked rows'
   }
 
@@ -280,9 +280,8 @@ export class TransactionSnapshot {
   /** In an XA transaction of MySQL, only the read of a table takes a snapshot. */
   async #snapshotSql({ server }: HeldLink): Promise<string> {
     if (!this.#isMysql) return 'SELECT 1'
-    const barrier = { name: 'settee_barrier', ddl: () => mysqlBarrierDdl() }
     // The function keeps the result out of MariaDB's query cache.
-    return `SELECT CONNECTION_ID() FROM ${await openOwnTable('mysql', server, barrier)} LIMIT 1`
+    return `SELECT CONNECTION_ID() FROM ${await openOwnTable('mysql', server, barrierTable)} LIMIT 1`
   }
 
   #serializableError(shards: ReadonlySet<number>): Error {
