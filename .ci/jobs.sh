@@ -50,6 +50,17 @@ job_seeds() {
   run 'integration tests' npm run test:integration -- dbproxy/test/differential undo-property
 }
 
+# The seeded histories of sharding, on the three databases at the same time.
+job_histories() {
+  local database main=packages/data/dbproxy/test/histories/main.ts
+  set_up
+  for database in postgres mysql mariadb; do
+    run "histories on $database from seed $seed" \
+      npx node --conditions=@settee/source "$main" "$database" "$seed-$((seed + 499))" &
+  done
+  wait
+}
+
 job_peers() {
   run_interop --all
   run 'shop on PostgreSQL' npm start -- --once --db postgres --mesh --python

@@ -32,6 +32,7 @@ jobs:
           - peers
           - releases
           - seeds
+          - histories
           - server
     container:
       # The checks install Debian's packages, and create network namespaces.

@@ -1,0 +1,9 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { mysqlFlavour } from '@settee/databases/mysql-flavour'
+import { runHistories } from './spawn.ts'
+
+test('histories on MySQL or MariaDB keep their isolation levels', async (t) => {
+  const { code, stdout, stderr } = await runHistories(t, mysqlFlavour(), '1-4')
+  assert.equal(code, 0, stdout + stderr)
+})
