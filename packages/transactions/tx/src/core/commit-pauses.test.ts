@@ -100,3 +100,25 @@ test('a new leader assumes that each decided transaction has started', () => {
   assert.deepEqual(pauses.advance(120), [{ kind: 'granted', pauseId: 'one' }])
   assert.equal(pauses.idleMs('shop', 150), 30)
 })
+
+test('a rollback in AT mode concerns readers only once it has reached the shards', () => {
+  const { transactions, pauses, request, advance } = setUp()
+  const branches = [
+    [BranchType.TCC, 'dbproxy-commit:shop', 'orders'],
+    [BranchType.AT, 'jdbc:a', 'orders'],
+    [BranchType.AT, 'jdbc:b', 'orders'],
+    [BranchType.AT, 'jdbc:stock', 'stock'],
+  ].map(([type, resourceId, name], order) => ({
+    type,
+    resourceId,
+    order,
+    clientId: `${name}:10.0.0.1:1`,
+  }))
+  const transaction = { xid: 'undone', status: GlobalStatus.RollbackRetrying, branches }
+  transactions.set('undone', transaction)
+  assert.equal(pauses.mayStart(transaction, 0), true)
+  request('one', 1)
+  assert.deepEqual(advance(1), ['granted one'])
+  branches[3].isEnded = true
+  assert.equal(pauses.mayStart(transaction, 2), false)
+})

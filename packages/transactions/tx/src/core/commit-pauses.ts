@@ -17,7 +17,14 @@ import {
 } from '../protocol/snapshot.ts'
 import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
 import type { CoordinatorState } from './state.ts'
-import { isCommitting, needsPhaseTwo, type Branch, type Transaction } from './transaction.ts'
+import {
+  applicationOf,
+  isCommitting,
+  isFailed,
+  needsPhaseTwo,
+  type Branch,
+  type Transaction,
+} from './transaction.ts'
 
 export type PauseEvent =
   | { readonly kind: 'granted'; readonly pauseId: string }
@@ -266,19 +273,21 @@ export function listRuleSets({ branches }: Transaction): readonly string[] {
 }
 
 /**
- * The branches whose next step changes what readers of the rule set see. Behind a commit hold there
- * are branches under any resource id: those of AT mode, which are visible from their local commit
- * until their rollback, and those of pools that `xa()` wraps.
+ * The branches whose next step changes what readers of the rule set see. The later branches of a
+ * commit hold's application count under any resource id: those of AT mode, which are visible from
+ * their local commit until their rollback, and those of pools that `xa()` wraps.
  */
 function listPending({ status, ending, branches }: Transaction, ruleSet: string): Branch[] {
   const holds = branches.filter(({ resourceId }) => ruleSetOfCommitHold(resourceId) === ruleSet)
   if (status === GlobalStatus.Begin)
     return holds.filter((hold) => hold.status === BranchStatus.Registered)
   const type = ending?.by === 'commit' ? BranchType.XA : BranchType.AT
-  return branches.filter(
-    (branch) =>
-      branch.type === type &&
-      needsPhaseTwo(branch) &&
-      (holds.length > 0 || ruleSetOfShard(branch.resourceId) === ruleSet),
-  )
+  const isOnShard = (branch: Branch): boolean =>
+    ruleSetOfShard(branch.resourceId) === ruleSet ||
+    holds.some((hold) => hold.order < branch.order && applicationOf(hold) === applicationOf(branch))
+  const own = branches.filter((branch) => branch.type === type && isOnShard(branch))
+  const pending = own.filter(needsPhaseTwo)
+  if (type === BranchType.XA || pending.length < own.length) return pending
+  // A rollback goes backwards, and may be stuck at another service before it has reached the shards.
+  return !isFailed(status) && pending.at(-1) === branches.findLast(needsPhaseTwo) ? pending : []
 }
