@@ -45,7 +45,13 @@ export function checkOfInsert(
   const { hasReturning, target, mayConflict, replaces } = insert
   const isUpdate = updatedKeys.length > 0
   const isCountExact = !mayConflict && !replaces
-  return { ...keyCheckOf(table, target, keys, execution), upsertKeys, hasReturning, isUpdate, isCountExact }
+  return {
+    ...keyCheckOf(table, target, keys, execution),
+    upsertKeys,
+    hasReturning,
+    isUpdate,
+    isCountExact,
+  }
 }
 
 function findUpdatedKeys(insert: Insert, table: Table, { context }: Execution): UniqueKey[] {

@@ -129,5 +129,13 @@ export function keyCheckOf(
 ): KeyCheck {
   const hasTriggers = context.factsOf(table)!.triggerColumns !== undefined
   const text = sql.text.slice(target.start, target.end)
-  return { table, start: target.start, target: text, keys, hasTriggers, isUpdate: true, upsertKeys: [] }
+  return {
+    table,
+    start: target.start,
+    target: text,
+    keys,
+    hasTriggers,
+    isUpdate: true,
+    upsertKeys: [],
+  }
 }

@@ -72,8 +72,6 @@ export async function claimKeys(
       readKeyValues(check.keys, row).map((value, at) => JSON.stringify([at, value]))
     const oldValues = new Set(oldRows.flatMap(describe))
     if (dialect.name === 'postgres') view = await holdLock(written.heldLink, check, holder)
-    // In MySQL, reading the rows back takes the snapshot of a transaction that has only written.
-    else if (!isAlone) await session.acquire(shard, { isWrite: false, isPlainRead: true })
     const read = dialect.name === 'postgres' ? readByAddress : readByValues
     for await (const rows of read(session, check, written)) {
       for (const [at, value] of rows.flatMap((row) => [
@@ -178,7 +176,10 @@ async function claimValues(scope: KeyScope, entries: readonly Entry[]): Promise<
 }
 
 /** A generated id is not claimed, so a sequence must not generate an id that a row has been given. */
-async function skipIds({ session, check, key }: KeyScope, entries: readonly Entry[]): Promise<void> {
+async function skipIds(
+  { session, check, key }: KeyScope,
+  entries: readonly Entry[],
+): Promise<void> {
   for (const [column, kind] of Object.entries(check.table.ids)) {
     const at = key.parts.findIndex((part) => part.column === column.toLowerCase())
     if (kind !== 'sequence' || at < 0) continue

@@ -138,11 +138,12 @@ function mayBegin({ engine, frontend }: SessionContext, heldLink: HeldLink): boo
 
 async function beginSnapshot({ engine }: SessionContext, heldLink: HeldLink): Promise<void> {
   const { name } = engine.dialect
-  const run = async (text: string): Promise<void> => void (await runQuery(heldLink, text))
-  const end = (): Promise<void> => run(endTexts[name])
+  const end = async (): Promise<void> => {
+    await runQuery(heldLink, endTexts[name])
+  }
   heldLink.localTransaction = { commit: end, prepare: end, rollback: end }
   if (heldLink.pipeline !== undefined) await heldLink.pipeline.runAll(beginTexts[name])
-  else for (const text of beginTexts[name]) await run(text)
+  else for (const text of beginTexts[name]) await runQuery(heldLink, text)
 }
 
 async function endSnapshot({ links }: SessionContext, heldLink: HeldLink): Promise<void> {
@@ -170,8 +171,10 @@ async function openAsCursors(
   session: SessionContext,
   requests: Parameters<OpenTogether>[0],
 ): Promise<AnyReader[]> {
-  const closeOn = (heldLink: HeldLink): Promise<unknown> =>
-    runQuery(heldLink, `CLOSE ${cursorName}`).catch(() => {})
+  // This fails in a transaction that has failed, whose rollback closes the cursor.
+  const closeOn = async (heldLink: HeldLink): Promise<void> => {
+    await runQuery(heldLink, `CLOSE ${cursorName}`).catch(() => {})
+  }
   const declare = ({ text, values }: Sql, heldLink: HeldLink): Promise<unknown> =>
     runQuery(heldLink, `DECLARE ${cursorName} NO SCROLL CURSOR FOR ${text}`, values)
   const shards = requests.map(({ heldLink }) => heldLink.shard)
@@ -188,9 +191,9 @@ async function openAsCursors(
     return settleReaders(
       requests.map(async ({ heldLink, shape }) => {
         const reader = await openOn(heldLink, fetch, shape)
-        let closing: Promise<unknown> | undefined
-        const close = async (): Promise<void> =>
-          void (await (closing ??= reader.close().then(() => closeOn(heldLink))))
+        let closing: Promise<void> | undefined
+        const close = (): Promise<void> =>
+          (closing ??= reader.close().then(() => closeOn(heldLink)))
         return overriding(reader, { close })
       }),
     )

@@ -55,7 +55,7 @@ export class TransactionSnapshot {
   /** The shards whose rows the client has read. */
   #readShards: ReadonlySet<number> = new Set()
   /** The shards that have taken their snapshots together. */
-  #commonShards: ReadonlySet<number> = new Set()
+  #alignedShards: ReadonlySet<number> = new Set()
   /** MySQL: how far the transaction had come at each savepoint. */
   readonly #savepoints = new Map<string, 'unused' | 'used' | 'read'>()
   #isUsed = false
@@ -104,7 +104,7 @@ export class TransactionSnapshot {
     if (isCrossing && this.#level === 'repeatable read') {
       this.#earlyRuns().count = earlyRuns.afterNeed
       if (isFirst) await this.#takeTogether(shards, true)
-      if (!readShards.isSubsetOf(this.#commonShards)) await this.#takeLate(readShards)
+      if (!readShards.isSubsetOf(this.#alignedShards)) await this.#takeLate(readShards)
     } else if (isFirst && !isCrossing && (await this.#shouldTakeEarly(source))) {
       await this.#takeTogether(shards, false)
     }
@@ -115,7 +115,7 @@ export class TransactionSnapshot {
   async takeNow(text: string): Promise<void> {
     await this.admit([0], { isWrite: false, isPlainRead: true }, text)
     if (
-      this.#commonShards.size > 0 ||
+      this.#alignedShards.size > 0 ||
       (await readIsolationLevel(this.#sourceOn(0))) !== 'repeatable read'
     )
       return
@@ -139,8 +139,8 @@ export class TransactionSnapshot {
   noteRollbackTo(name: string): void {
     const progress = this.#savepoints.get(name)
     if (progress === undefined || this.#firstText === undefined) return
-    if (progress !== 'read') this.#commonShards = new Set()
-    this.#readShards = this.#readShards.intersection(this.#commonShards)
+    if (progress !== 'read') this.#alignedShards = new Set()
+    this.#readShards = this.#readShards.intersection(this.#alignedShards)
     if (progress !== 'unused') return
     this.#firstText = undefined
     this.#sinceMs = performance.now()
@@ -228,7 +228,7 @@ export class TransactionSnapshot {
       ...ownLinks.map(take),
       ...otherLinks.map((heldLink) => this.#tryOn(heldLink, () => take(heldLink))),
     ]).finally(() => void resume())
-    if (await resume()) this.#commonShards = new Set(owner.members.map(({ shard }) => shard))
+    if (await resume()) this.#alignedShards = new Set(owner.members.map(({ shard }) => shard))
   }
 
   async #joinOthers(): Promise<HeldLink[]> {

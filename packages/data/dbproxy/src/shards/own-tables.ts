@@ -87,7 +87,7 @@ export async function restoreOwnViews(server: Server): Promise<void> {
 }
 
 /** Returns the qualified and quoted name, or undefined if the table does not exist. */
-export async function findOwnTable(
+async function findOwnTable(
   dialect: DialectName,
   server: Server,
   name: string,

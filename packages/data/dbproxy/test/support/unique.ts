@@ -291,7 +291,9 @@ function testProxy(fixture: Fixture): void {
         const updated = await client.query(`UPDATE t SET v = ? WHERE id = ?${returning}`, 'c', 2)
         if (server === 'postgres') assert.deepEqual(updated, [{ v: 'c' }])
         await client.query('SAVEPOINT a')
-        await assert.rejects(client.query('INSERT INTO t VALUES (?, ?, ?)', 102, 3, 'a'), { code: duplicate })
+        await assert.rejects(client.query('INSERT INTO t VALUES (?, ?, ?)', 102, 3, 'a'), {
+          code: duplicate,
+        })
         await client.query('ROLLBACK TO SAVEPOINT a')
         await client.query('COMMIT')
         throw reason
@@ -303,13 +305,19 @@ function testProxy(fixture: Fixture): void {
     if (server !== 'postgres') return
     const { promise, resolve } = Promise.withResolvers<unknown>()
     const copy = Object.assign(new pg.Query('COPY t FROM STDIN', resolve), {
-      handleCopyInResponse(connection: { sendCopyFromChunk(chunk: Buffer): void; endCopyFrom(): void }) {
+      handleCopyInResponse(connection: {
+        sendCopyFromChunk(chunk: Buffer): void
+        endCopyFrom(): void
+      }) {
         connection.sendCopyFromChunk(Buffer.from('103\t9\ta\n'))
         connection.endCopyFrom()
       },
     })
     ;(client.driver as pg.Client).query(copy)
-    assert.partialDeepStrictEqual({ ...(await promise as object) }, { code: duplicate, constraint: 't_v_key' })
+    assert.partialDeepStrictEqual(
+      { ...((await promise) as object) },
+      { code: duplicate, constraint: 't_v_key' },
+    )
   })
 }
 
@@ -319,12 +327,27 @@ function testWrappedPools(fixture: Fixture): void {
   test('in a pool under at(), keys hold, and a rollback frees its values', async () => {
     const { many, cluster } = fixture
     const { tx, urls } = cluster
-    await run(many, 'CREATE TABLE t (user_id int, id int PRIMARY KEY, v int UNIQUE)', 'INSERT INTO t VALUES (1, 1, 1)')
-    const poolsOf = <Pool>(openPool: (url: string) => Pool): Record<'s0' | 's1', Pool> => ({ s0: openPool(urls['s0']!), s1: openPool(urls['s1']!) })
+    await run(
+      many,
+      'CREATE TABLE t (user_id int, id int PRIMARY KEY, v int UNIQUE)',
+      'INSERT INTO t VALUES (1, 1, 1)',
+    )
+    const poolsOf = <Pool>(openPool: (url: string) => Pool): Record<'s0' | 's1', Pool> => ({
+      s0: openPool(urls['s0']!),
+      s1: openPool(urls['s1']!),
+    })
     const pool: { query(sql: string): Promise<unknown>; end(): Promise<void> } =
       server === 'postgres'
-        ? shardedPostgres({ rules, tx, pools: poolsOf((connectionString) => atPostgres(tx, new pg.Pool({ connectionString }))) })
-        : shardedMysql({ rules, tx, pools: poolsOf((uri) => atMysql(tx, mysql.createPool({ uri }))) })
+        ? shardedPostgres({
+            rules,
+            tx,
+            pools: poolsOf((connectionString) => atPostgres(tx, new pg.Pool({ connectionString }))),
+          })
+        : shardedMysql({
+            rules,
+            tx,
+            pools: poolsOf((uri) => atMysql(tx, mysql.createPool({ uri }))),
+          })
     await using _ = { [Symbol.asyncDispose]: () => pool.end() }
     const failing = tx.run({ name: 'at' }, async () => {
       await pool.query('INSERT INTO t VALUES (101, 2, 2)')
@@ -389,7 +412,11 @@ function testIndex(fixture: Fixture): void {
     await directly('s1', 'DELETE FROM numbered')
     await directly('s0', "INSERT INTO numbered VALUES (2, 2, 'bö')")
     assert.equal(await lookUp('id = 2'), '2 scatter')
-    await run(client, 'UPDATE numbered SET id = 3 WHERE id = 1', 'INSERT INTO numbered (user_id) VALUES (101)')
+    await run(
+      client,
+      'UPDATE numbered SET id = 3 WHERE id = 1',
+      'INSERT INTO numbered (user_id) VALUES (101)',
+    )
     assert.deepEqual(await run(client, 'SELECT count(DISTINCT id) FROM numbered'), ['3'])
   })
 

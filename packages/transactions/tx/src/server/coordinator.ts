@@ -206,27 +206,35 @@ export class CoordinatorShell implements Service {
       isHeld: options.isHeld ?? (() => false),
       metrics: this.#metrics,
     })
-    this.dependentCommits = new DependentCommits({
-      state: this.state,
-      lockQueue: this.#registrar.queue,
-      clock: options.clock,
-      now: ports.now,
-      propose: (command, done) => this.#propose(command, done),
-      rollback: (xid, reason, done) => this.rollback(xid, reason, done),
-      canCommitJointly: () => this.hasFormat6,
-    })
-    this.snapshots = new SnapshotRequests({
-      state: this.state,
-      phaseTwo: this.#phaseTwo,
-      clock: options.clock,
-      random: options.random,
-      confirm: (done) => (this.#isLeading ? this.confirm(done) : done(notLeading())),
-      pump: ports.onWait,
-    })
+    this.dependentCommits = this.#createDependentCommits()
+    this.snapshots = this.#createSnapshotRequests()
     this.#settleWaiters = new SettleWaiters({
       clock: options.clock,
       limitMs: limits.settleWaitMs,
       statusOf: (xid) => statusOf(this.state, xid),
+    })
+  }
+
+  #createDependentCommits(): DependentCommits {
+    return new DependentCommits({
+      state: this.state,
+      lockQueue: this.#registrar.queue,
+      clock: this.#clock,
+      now: () => this.#now(),
+      propose: (command, done) => this.#propose(command, done),
+      rollback: (xid, reason, done) => this.rollback(xid, reason, done),
+      canCommitJointly: () => this.hasFormat6,
+    })
+  }
+
+  #createSnapshotRequests(): SnapshotRequests {
+    return new SnapshotRequests({
+      state: this.state,
+      phaseTwo: this.#phaseTwo,
+      clock: this.#clock,
+      random: this.#options.random,
+      confirm: (done) => (this.#isLeading ? this.confirm(done) : done(notLeading())),
+      pump: () => this.#runDueWork(),
     })
   }
 

@@ -18,7 +18,7 @@ import { refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
 import { answered, refused } from '../core/result.ts'
 import { findBranch } from '../core/transaction.ts'
 import type { OrphanedBranch } from '../api.ts'
-import { claimOffer, encodeHolder } from '../protocol/claim.ts'
+import { claimOffer } from '../protocol/claim.ts'
 import { serveStatus } from './status-requests.ts'
 import { txError } from '../errors.ts'
 import { readClientRelease } from '../protocol/client-release.ts'
@@ -58,7 +58,6 @@ import { readOrphan } from '../protocol/orphan.ts'
 import { decodeProof, decodeToken, proofAudience } from '../protocol/proof.ts'
 import { appendRefusal, explainUnknownCaller } from '../protocol/refusal.ts'
 import { beginNotice, decodeReservation } from '../protocol/reservation.ts'
-import { decodeSnapshotRequest, encodeSnapshotMessage } from '../protocol/snapshot.ts'
 import type { BeginReply } from './begins.ts'
 import { BranchEndCall } from './branch-end-call.ts'
 import { findBranchOwner } from './branch-owner.ts'
@@ -73,7 +72,6 @@ import { carriesReads, serveReads } from './read-requests.ts'
 import type { RelatedIds } from './related-ids.ts'
 import { acceptNotice, beginBefore, findXidToBegin } from './reserved-requests.ts'
 import type { Reply } from './settle-waiters.ts'
-import type { SnapshotReply } from './snapshot-requests.ts'
 
 /**
  * The Seata version that the coordinator reports: the newest whose behaviour it implements. Clients
@@ -253,8 +251,7 @@ export class Session implements Channel {
       case MessageType.GlobalStatus:
         if (message.extraData.startsWith(beginNotice))
           return acceptNotice(this.#shell, this, message, this.#statusReply(message, respond))
-        if (!this.#serveSnapshot(message, respond)) this.#sendStatus(message, respond)
-        return
+        return this.#sendStatus(message, respond)
       case MessageType.GlobalReport:
         return this.#globalReport(message, respond)
       case MessageType.GlobalLockQuery:
@@ -285,25 +282,12 @@ export class Session implements Channel {
 
   #sendStatus(message: GlobalStatusRequest | GlobalReportRequest, respond: Respond): void {
     const reply = this.#statusReply(message, respond)
-    const client = { applicationId: this.applicationId, role: this.#identity?.type }
-    serveStatus(this.#shell, client, message, (error, result) => {
-      if (result?.holder === undefined) reply(error, result)
-      else respond(buildReadRefusal(message.type, encodeHolder(result.holder), this.#version))
+    const { applicationId, rights } = this
+    const client = { applicationId, rights, role: this.#identity?.type }
+    serveStatus(this.#shell, client, message, {
+      reply,
+      sendText: (text) => respond(buildReadRefusal(message.type, text, this.#version)),
     })
-  }
-
-  /** Returns false for another kind of status request. */
-  #serveSnapshot({ type, extraData }: GlobalStatusRequest, respond: Respond): boolean {
-    const request = decodeSnapshotRequest(extraData)
-    if (request === undefined) return false
-    const denial = request.kind === 'pause' ? this.rights.checkPause(request) : undefined
-    const reply: SnapshotReply = (error, response) => {
-      if (response === undefined) this.fail(type, error!, respond)
-      else respond(buildReadRefusal(type, encodeSnapshotMessage(response), this.#version))
-    }
-    if (denial === undefined) this.#shell.snapshots.serve(request, reply)
-    else reply(denial)
-    return true
   }
 
   #begin(message: GlobalBeginRequest, respond: Respond): void {

@@ -17,7 +17,7 @@ import {
 } from '../protocol/snapshot.ts'
 import { ExceptionCode } from '../protocol/status.ts'
 
-export type SnapshotReply = (error: SetteeError | undefined, response?: SnapshotResponse) => void
+type SnapshotReply = (error: SetteeError | undefined, response?: SnapshotResponse) => void
 
 export interface SnapshotRequestsPorts {
   readonly state: CoordinatorState
