@@ -2,9 +2,8 @@
  * Checks the cross-shard keys of a table as a whole: when a schema change adds one, and for
  * `settee dbproxy check`.
  */
-import { codeOf } from '../core/constraints.ts'
 import type { Table } from '../core/layout.ts'
-import { wordsIn } from '../core/plan-schema.ts'
+import { codeOfChange, wordsIn } from '../core/plan-schema.ts'
 import { rowsPerQuery } from '../core/plan-unique.ts'
 import type { UniqueKey } from '../core/key-definitions.ts'
 import {
@@ -77,7 +76,9 @@ export async function withNewKeysChecked<Outcome>(
   const words = new Set(wordsIn(text).map(({ name }) => name))
   const hasAny = (...some: string[]): boolean => some.some((word) => words.has(word))
   const convertsValues = hasAny('alter') && hasAny('type', 'modify', 'change', 'convert')
-  const mayAddKeys = convertsValues || hasAny('unique', 'primary', 'exclude', 'like')
+  const mayAddKeys =
+    /^\s*(?:create|alter|do)\b/.test(codeOfChange(text)) &&
+    (convertsValues || createsTable(text) || hasAny('unique', 'primary', 'exclude'))
   const tables = [...words].flatMap((name) => engine.rules.to.get(name) ?? []).filter(hasGlobalKeys)
   if (!mayAddKeys || tables.length === 0) return change()
   const isConverted = ({ parts, unsupportedKind }: UniqueKey): boolean =>
@@ -115,7 +116,7 @@ export async function withNewKeysChecked<Outcome>(
 }
 
 function createsTable(text: string): boolean {
-  return /^\s*create\s+(?:unlogged\s+)?table\b/i.test(codeOf(text))
+  return /^\s*create\s+(?:unlogged\s+)?table\b/.test(codeOfChange(text))
 }
 
 async function announceKeys({ engine, links }: SessionContext): Promise<() => Promise<void>> {

@@ -1,14 +1,17 @@
-/** Keeps the unique keys of a write that runs at the same time as a schema change. */
+/** Repeats a write whose unique keys have collided with a schema change or with other writers. */
+import { setTimeout as pause } from 'node:timers/promises'
 import { tableOf } from '../core/context.ts'
 import type { Execution } from '../core/execution.ts'
 import type { UniqueKey } from '../core/key-definitions.ts'
 import type { Table } from '../core/layout.ts'
 import { findCrossShardKeys, hasGlobalKeys } from '../core/unique-keys.ts'
 import { rolledBack } from '../errors.ts'
+import { codeOf } from './global-index.ts'
 import { runQuery, type HeldLink } from './links.ts'
 import type { SessionContext } from './session-context.ts'
 
-const maxAttempts = 5
+const maxAttempts = 10
+const firstPauseMs = 5
 const attempts = new WeakMap<object, number>()
 /** The errors after which a statement should run again, each with what it must wait for. */
 const waits = new WeakMap<object, () => Promise<unknown>>()
@@ -23,7 +26,7 @@ export function giveWay(reason: string, wait: () => Promise<unknown>): Error {
 /** @param repeat plans and runs the statement again. */
 export async function repeatAfterGivingWay<Outcome>(
   session: SessionContext,
-  call: object,
+  execution: Execution,
   run: () => Promise<Outcome>,
   repeat: () => Promise<Outcome>,
 ): Promise<Outcome> {
@@ -31,8 +34,9 @@ export async function repeatAfterGivingWay<Outcome>(
   try {
     return await run()
   } catch (error) {
-    const wait = waits.get(error as object)
-    const attempt = attempts.get(call) ?? 1
+    const attempt = attempts.get(execution.sql) ?? 1
+    const backOff = (): Promise<void> => pause(Math.random() * firstPauseMs * 2 ** attempt)
+    const wait = isAlone && isInsertDeadlock(error, execution) ? backOff : waits.get(error as object)
     if (wait === undefined) throw error
     // MySQL has rolled the statement back to a savepoint.
     const isUndone = isAlone || session.engine.dialect.name === 'mysql'
@@ -40,10 +44,19 @@ export async function repeatAfterGivingWay<Outcome>(
       if (session.transaction !== undefined) session.transaction.isFailed = true
       throw error
     }
-    attempts.set(call, attempt + 1)
+    attempts.set(execution.sql, attempt + 1)
     await wait()
     return repeat()
   }
+}
+
+/**
+ * If an INSERT is rolled back because another shard has its value, InnoDB lets the INSERTs that waited
+ * for its row deadlock. On one database, each of them would fail as a duplicate.
+ */
+function isInsertDeadlock(error: unknown, { outline: { body }, context }: Execution): boolean {
+  const table = body.kind === 'insert' ? tableOf(context, body.table) : undefined
+  return table !== undefined && codeOf(error) === 1213 && findCrossShardKeys(table, context).length > 0
 }
 
 /**

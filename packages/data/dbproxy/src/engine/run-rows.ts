@@ -90,7 +90,7 @@ export async function runWithRules(
     isStateful
       ? runStateful(session, plan, { outline, context }, runContext)
       : readByIndex(session, plan, execution, (one) => runPlan(session, one, runContext))
-  return repeatAfterGivingWay(session, call, run, () => runAgain(session, call, originalCall))
+  return repeatAfterGivingWay(session, execution, run, () => runAgain(session, call, originalCall))
 }
 
 function planAcross(execution: Execution, { isBroadcast }: Routing): Plan {

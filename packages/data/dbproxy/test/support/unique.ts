@@ -70,6 +70,7 @@ export function testUniqueKeys(
       })
     }
     testRaces(fixture)
+    testLevels(fixture)
     testOpenTransactions(fixture)
     testOtherWork(fixture)
     testExistingData(fixture)
@@ -126,7 +127,7 @@ function open({ cluster }: Fixture): Promise<SqlClient> {
 }
 
 function testRaces(fixture: Fixture): void {
-  const { server, duplicate } = fixture
+  const { duplicate } = fixture
 
   test('of two processes without a coordinator, exactly one stores each value', async () => {
     await run(fixture.many, 'CREATE TABLE t (user_id int, v varchar(9) UNIQUE)')
@@ -146,6 +147,24 @@ function testRaces(fixture: Fixture): void {
       '60',
     ])
   })
+
+  test('of nine writers of one value, eight get the duplicate error', async () => {
+    await run(fixture.many, 'CREATE TABLE t (user_id int, v int UNIQUE)')
+    await using stack = new AsyncDisposableStack()
+    const clients: SqlClient[] = []
+    while (clients.length < 9) clients.push(stack.use(await open(fixture)))
+    for (let round = 100; round < 106; round++) {
+      const results = await Promise.all(
+        clients.map((client, at) => client.runQuery(`INSERT INTO t VALUES (${at * 25}, ${round})`)),
+      )
+      assert.deepEqual(results.flatMap(({ error }) => error ?? []), Array(8).fill(duplicate))
+    }
+  })
+
+}
+
+function testLevels(fixture: Fixture): void {
+  const { server, duplicate } = fixture
 
   for (const level of ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE']) {
     test(`in ${level}, a second writer waits for the outcome of the first`, async () => {
