@@ -2,7 +2,7 @@
  * Checks the cross-shard keys of a table as a whole: when a schema change adds one, and for
  * `settee dbproxy check`.
  */
-import type { Table } from '../core/layout.ts'
+import type { Layout, Table } from '../core/layout.ts'
 import { codeOfChange, wordsIn } from '../core/plan-schema.ts'
 import { rowsPerQuery } from '../core/plan-unique.ts'
 import type { UniqueKey } from '../core/key-definitions.ts'
@@ -73,18 +73,8 @@ export async function withNewKeysChecked<Outcome>(
   change: () => Promise<Outcome>,
 ): Promise<Outcome> {
   const { engine } = session
-  const words = new Set(wordsIn(text).map(({ name }) => name))
-  const hasAny = (...some: string[]): boolean => some.some((word) => words.has(word))
-  const convertsValues = hasAny('alter') && hasAny('type', 'modify', 'change', 'convert')
-  const mayAddKeys =
-    /^\s*(?:create|alter|do)\b/.test(codeOfChange(text)) &&
-    (convertsValues || createsTable(text) || hasAny('unique', 'primary', 'exclude'))
-  const tables = [...words].flatMap((name) => engine.rules.to.get(name) ?? []).filter(hasGlobalKeys)
-  if (!mayAddKeys || tables.length === 0) return change()
-  const isConverted = ({ parts, unsupportedKind }: UniqueKey): boolean =>
-    convertsValues &&
-    unsupportedKind === undefined &&
-    (hasAny('convert') || parts.some(({ sql }) => wordsIn(sql).some(({ name }) => words.has(name))))
+  const { tables, isConverted } = findAffected(engine.rules.to, text)
+  if (tables.length === 0) return change()
   const oldKeys: UniqueKey[][] = []
   for (const table of tables) oldKeys.push(await readGlobalKeys(session, table))
   const ownsTransaction = isAtomic && session.transaction === undefined && engine.tx !== undefined
@@ -113,6 +103,25 @@ export async function withNewKeysChecked<Outcome>(
     if (endAnnouncement && session.transaction) session.transaction.onEnd.push(endAnnouncement)
     else await endAnnouncement?.()
   }
+}
+
+/** The tables whose keys the statement may add or convert. It only compares words. */
+function findAffected(
+  layout: Layout,
+  text: string,
+): { tables: Table[]; isConverted: (key: UniqueKey) => boolean } {
+  const words = new Set(wordsIn(text).map(({ name }) => name))
+  const hasAny = (...some: string[]): boolean => some.some((word) => words.has(word))
+  const convertsValues = hasAny('alter') && hasAny('type', 'modify', 'change', 'convert')
+  const mayAddKeys =
+    /^\s*(?:create|alter|do)\b/.test(codeOfChange(text)) &&
+    (convertsValues || createsTable(text) || hasAny('unique', 'primary', 'exclude'))
+  const tables = [...words].flatMap((name) => layout.get(name) ?? []).filter(hasGlobalKeys)
+  const isConverted = ({ parts, unsupportedKind }: UniqueKey): boolean =>
+    convertsValues &&
+    unsupportedKind === undefined &&
+    (hasAny('convert') || parts.some(({ sql }) => wordsIn(sql).some(({ name }) => words.has(name))))
+  return { tables: mayAddKeys ? tables : [], isConverted }
 }
 
 function createsTable(text: string): boolean {

@@ -36,7 +36,8 @@ export async function repeatAfterGivingWay<Outcome>(
   } catch (error) {
     const attempt = attempts.get(execution.sql) ?? 1
     const backOff = (): Promise<void> => pause(Math.random() * firstPauseMs * 2 ** attempt)
-    const wait = isAlone && isInsertDeadlock(error, execution) ? backOff : waits.get(error as object)
+    const wait =
+      isAlone && isInsertDeadlock(error, execution) ? backOff : waits.get(error as object)
     if (wait === undefined) throw error
     // MySQL has rolled the statement back to a savepoint.
     const isUndone = isAlone || session.engine.dialect.name === 'mysql'
@@ -56,7 +57,9 @@ export async function repeatAfterGivingWay<Outcome>(
  */
 function isInsertDeadlock(error: unknown, { outline: { body }, context }: Execution): boolean {
   const table = body.kind === 'insert' ? tableOf(context, body.table) : undefined
-  return table !== undefined && codeOf(error) === 1213 && findCrossShardKeys(table, context).length > 0
+  return (
+    table !== undefined && codeOf(error) === 1213 && findCrossShardKeys(table, context).length > 0
+  )
 }
 
 /**

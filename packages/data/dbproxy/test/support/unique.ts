@@ -157,10 +157,12 @@ function testRaces(fixture: Fixture): void {
       const results = await Promise.all(
         clients.map((client, at) => client.runQuery(`INSERT INTO t VALUES (${at * 25}, ${round})`)),
       )
-      assert.deepEqual(results.flatMap(({ error }) => error ?? []), Array(8).fill(duplicate))
+      assert.deepEqual(
+        results.flatMap(({ error }) => error ?? []),
+        Array(8).fill(duplicate),
+      )
     }
   })
-
 }
 
 function testLevels(fixture: Fixture): void {
