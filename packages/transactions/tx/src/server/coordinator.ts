@@ -10,23 +10,16 @@
  * flush, everything is refused and `onFailed` is called.
  */
 import {
-  countRange,
-  defaultMaxDisplacedIds,
-  durationOrZeroRange,
   messageOf,
   numberOptions,
   silentMeter,
-  sizeRange,
   type Clock,
-  type Meter,
-  type Random,
   type Service,
   type SetteeError,
   type Timer,
 } from '@settee/kit/internal'
 import {
   createReplica,
-  type Journal,
   type ProposeOptions,
   type Replica,
   type ReplicaStats,
@@ -40,15 +33,13 @@ import type {
 } from '../core/commands.ts'
 import { findLockConflict, pendingWork, statusOf } from '../core/coordinator.ts'
 import { IdSequence, instantOf, type IdGap } from '../core/id-sequence.ts'
-import type { CoordinatorOptions } from '../core/limits.ts'
-import type { LockQueue, LockQueueOptions } from '../core/lock-queue.ts'
+import type { LockQueue } from '../core/lock-queue.ts'
 import { createCoordinatorMachine, type CoordinatorMachine } from '../core/machine.ts'
 import {
   failedOutcome,
   findOutcomeWithoutCall,
   PhaseTwo,
   type BranchCall,
-  type PhaseTwoOptions,
 } from '../core/phase-two.ts'
 import { branchNotStored, type LockConflict } from '../core/refusal.ts'
 import { Registrar, type Registration, type RegisterRequest } from '../core/registrar.ts'
@@ -58,6 +49,7 @@ import { badOption } from '../errors.ts'
 import type { CarriedBranch } from '../protocol/carried.ts'
 import { GlobalStatus } from '../protocol/status.ts'
 import { Begins, type BeginReply, type BeginRequest } from './begins.ts'
+import { limitTable, type CoordinatorShellOptions } from './coordinator-options.ts'
 import { createCoordinatorTime, LeaderTimeEstimate } from './coordinator-time.ts'
 import { DependentCommits } from './dependent-commits.ts'
 import { chooseEndOptions } from './early-ends.ts'
@@ -68,48 +60,6 @@ import { SnapshotRequests } from './snapshot-requests.ts'
 import { postponePresumedEnds } from './xa-presumption.ts'
 import { StepMetrics } from '../metrics.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
-
-export interface CoordinatorShellOptions {
-  readonly journal: Journal
-  readonly clock: Clock
-  readonly random: Random
-  /** Prefix of xids: `ip:port` under which clients reach this coordinator. */
-  readonly address: () => string
-  /** Makes a phase-two call. `done` is called once, even if no resource manager is connected. */
-  readonly callBranch: (call: BranchCall, done: (outcome: BranchOutcome) => void) => void
-  /**
-   * Called when the journal has failed. No more requests are accepted, and the process should exit.
-   */
-  readonly onFailed: (error: SetteeError) => void
-  /** Called when this process becomes the leader. */
-  readonly onLead?: () => void
-  /** Whether joint commits and idempotency keys may be stored. Default: always. */
-  readonly hasFormat6?: (() => boolean) | undefined
-  /** While it returns true, no transaction begins or times out, and no branch is called. */
-  readonly isHeld?: (() => boolean) | undefined
-  readonly meter?: Meter | undefined
-  readonly archive?: TransactionArchive | undefined
-  readonly core?: CoordinatorOptions
-  readonly phaseTwo?: PhaseTwoOptions
-  readonly lockQueue?: LockQueueOptions
-  /** Transactions that may begin within a second. Default 100,000. */
-  readonly maxBeginsPerSecond?: number
-  /** The same limit for each application. Default 100,000. */
-  readonly maxBeginsPerApplication?: number | undefined
-  readonly maxRemembered?: number | undefined
-  /** Longest wait of a transaction manager for the end of phase two, in ms. Default 10,000. */
-  readonly settleWaitMs?: number
-  /** Bytes of journal growth after which a snapshot is written. Default 64 MiB. */
-  readonly snapshotEveryBytes?: number
-}
-
-const limitTable = {
-  maxBeginsPerSecond: [100_000, countRange],
-  maxBeginsPerApplication: [100_000, countRange],
-  maxRemembered: [defaultMaxDisplacedIds, { ...countRange, max: 50_000_000 }],
-  settleWaitMs: [10_000, durationOrZeroRange],
-  snapshotEveryBytes: [64 * 2 ** 20, sizeRange],
-} as const
 
 /** The delay before a command that a busy or full journal refused is proposed again, in ms. */
 const journalBusyPauseMs = 100
