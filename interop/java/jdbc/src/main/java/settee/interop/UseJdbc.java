@@ -120,7 +120,10 @@ public class UseJdbc {
 
   private static Object transactions() throws SQLException {
     Statement plain = db.createStatement();
-    db.setTransactionIsolation(Connection.TRANSACTION_SERIALIZABLE);
+    // The strictest level that works across shards.
+    boolean isPostgres = db.getMetaData().getDatabaseProductName().equals("PostgreSQL");
+    db.setTransactionIsolation(
+        isPostgres ? Connection.TRANSACTION_REPEATABLE_READ : Connection.TRANSACTION_SERIALIZABLE);
     db.setAutoCommit(false);
     plain.executeUpdate("UPDATE jdbc_item SET price = price + 1");
     Savepoint savepoint = db.setSavepoint();
