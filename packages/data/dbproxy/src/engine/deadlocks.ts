@@ -212,7 +212,7 @@ export class Deadlocks {
     const server = this.#options.shards[shard]!.primary
     if (this.#skippedServers.has(server)) return []
     this.#skippedServers.add(server)
-    const reading = server.runQuery(this.#queries.lockWaits)
+    const reading = server.runQuery(...this.#queries.lockWaits)
     void reading
       .catch((error: unknown) => {
         if (!isSetteeError(error)) this.#warnOnce(server, error)

@@ -8,8 +8,8 @@ import type { Backend, Wait } from '../core/wait-graph.ts'
 import type { Cell, DialectName } from './ports.ts'
 
 export interface WaitQueries {
-  /** Returns rows with the id of a waiting backend and the id of a backend that blocks it. */
-  readonly lockWaits: string
+  /** The last text returns rows with the id of a waiting backend and of a backend that blocks it. */
+  readonly lockWaits: readonly string[]
   announce(siblingWaits: readonly Wait[], durationMs: number): string
   /** Returns cells that contain the announced waits, each as `shard:id>shard:id`. */
   readonly announcements: string
@@ -41,7 +41,9 @@ function postgresQueries(mark: number): WaitQueries {
     `${key}::int8 / ${pidLimit} || ':' || ${key}::int8 % ${pidLimit}`
   const lock = 'pg_catalog.pg_try_advisory_xact_lock_shared'
   return {
-    lockWaits: `SELECT pid, unnest(pg_catalog.pg_blocking_pids(pid)) FROM pg_catalog.pg_locks WHERE NOT granted`,
+    lockWaits: [
+      `SELECT pid, unnest(pg_catalog.pg_blocking_pids(pid)) FROM pg_catalog.pg_locks WHERE NOT granted`,
+    ],
     announce: (waits, durationMs) => `SELECT ${lock}(${mark}::int8);
       SELECT ${lock}(a::int4, b::int4) FROM (VALUES ${waits.map((wait) => `(${wait.map(keyOf).join()})`).join()}) w (a, b);
       SELECT pg_catalog.pg_sleep(${durationMs / 1000})`,
@@ -55,12 +57,20 @@ function postgresQueries(mark: number): WaitQueries {
   }
 }
 
+/**
+ * InnoDB refreshes its tables of transactions only after nobody has read them for 100 ms. So all
+ * processes leave them alone at the same times of the server's clock, twice a second.
+ */
+const awaitRefresh = 'DO SLEEP(GREATEST(0, 0.14 - MOD(MICROSECOND(NOW(3)), 500000) / 1000000))'
+
 function mysqlQueries(mark: number): WaitQueries {
   const head = `SELECT /* settee waits ${mark} */`
   return {
     // INNODB_TRX is a cache, so the process list must confirm that the statement is still running.
     // MariaDB gives all transactions that have not written the id 0.
-    lockWaits: `SELECT r.trx_mysql_thread_id, b.trx_mysql_thread_id FROM
+    lockWaits: [
+      awaitRefresh,
+      `SELECT r.trx_mysql_thread_id, b.trx_mysql_thread_id FROM
       /*!80000 (SELECT REQUESTING_ENGINE_TRANSACTION_ID requesting_trx_id, REQUESTING_ENGINE_LOCK_ID requested_lock_id,
         BLOCKING_ENGINE_TRANSACTION_ID blocking_trx_id FROM performance_schema.data_lock_waits) */
       /*M! information_schema.INNODB_LOCK_WAITS */ w
@@ -69,6 +79,7 @@ function mysqlQueries(mark: number): WaitQueries {
       JOIN information_schema.INNODB_TRX b ON b.trx_id = blocking_trx_id AND b.trx_lock_structs > 0
         AND b.trx_mysql_thread_id <> r.trx_mysql_thread_id
       JOIN information_schema.PROCESSLIST p ON p.ID = r.trx_mysql_thread_id AND p.COMMAND <> 'Sleep'`,
+    ],
     announce: (waits, durationMs) =>
       `${head} SLEEP(${durationMs / 1000}), '${waits.map((wait) => wait.join('>')).join(' ')}' waits`,
     announcements: `SELECT INFO FROM information_schema.PROCESSLIST WHERE DB = DATABASE() AND INFO LIKE '${head}%'`,
