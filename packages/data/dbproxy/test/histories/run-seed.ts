@@ -35,6 +35,10 @@ export async function runSeed(site: Site, seed: number): Promise<SeedReport> {
   const victim: Victim | undefined = victims[random.below(victims.length)]
   const [which, moves, delayMs] = [random.below(2), random.below(10) === 0, random.below(400)]
   await reset(site)
+  const [change, expectedColumns] =
+    (await readColumns(site))[0] === 'owner'
+      ? ['ADD COLUMN added int', 'owner,added']
+      : ['DROP COLUMN added', 'owner']
   const history: History = { transfers: [], payments: [], notes: [], views: [] }
   const run = { isOpen: true, successCount: 0, lastFailure: '' }
   const working = Promise.all(
@@ -55,7 +59,7 @@ export async function runSeed(site: Site, seed: number): Promise<SeedReport> {
       () => victim && site.kill(victim, which),
     )
     await Promise.race([
-      Promise.all([killing, migrate(site, random), moves && site.move()]),
+      Promise.all([killing, migrate(site, random, change), moves && site.move()]),
       working,
     ])
     await advance()
@@ -64,7 +68,7 @@ export async function runSeed(site: Site, seed: number): Promise<SeedReport> {
     await working
   }
   site.checkAlive()
-  checkHistory(history, await readFinalState(site))
+  checkHistory(history, await readFinalState(site, expectedColumns))
   await checkOtherDatabase(site)
   return { fault: `${victim ?? 'no kill'}${moves ? ' during a move' : ''}`, history }
 }
@@ -120,19 +124,16 @@ async function insist(
 }
 
 /** As a migration tool does, it repeats a change that has failed, unless the change says it is done. */
-async function migrate(site: Site, random: Random): Promise<void> {
+async function migrate(site: Site, random: Random, change: string): Promise<void> {
   const isDone = (error: unknown): boolean => {
     const { code, errno } = error as { code?: string; errno?: number }
     return ['42701', '42703'].includes(code!) || [1060, 1091].includes(errno!)
   }
-  const route = random.below(3)
-  for (const change of ['ADD COLUMN added int', 'DROP COLUMN old']) {
-    await insist(site, route, (client) =>
-      client.query(`ALTER TABLE note ${change}`).catch((error: unknown) => {
-        if (!isDone(error)) throw error
-      }),
-    )
-  }
+  await insist(site, random.below(3), (client) =>
+    client.query(`ALTER TABLE note ${change}`).catch((error: unknown) => {
+      if (!isDone(error)) throw error
+    }),
+  )
 }
 
 async function reset(site: Site): Promise<void> {
@@ -145,9 +146,6 @@ async function reset(site: Site): Promise<void> {
     await client.query('INSERT INTO credit VALUES (1, 50), (101, 50)')
     await client.query('COMMIT')
   })
-  const hasRun = (await readColumns(site))[0] === 'owner,added'
-  const change = hasRun ? 'RENAME COLUMN added TO old' : 'ADD COLUMN old int'
-  await insist(site, 2, (client) => client.query(`ALTER TABLE note ${change}`))
 }
 
 async function readColumns({ cluster: { kind, urls, runQuery } }: Site): Promise<string[]> {
@@ -158,7 +156,7 @@ async function readColumns({ cluster: { kind, urls, runQuery } }: Site): Promise
 }
 
 /** Reads the shards directly, when no branch is prepared any more. */
-async function readFinalState(site: Site): Promise<FinalState> {
+async function readFinalState(site: Site, expectedColumns: string): Promise<FinalState> {
   const { kind, urls, servers, runQuery } = site.cluster
   const ask = async (all: readonly string[], sql: string): Promise<never[]> =>
     (await Promise.all(all.map((url) => runQuery(url, sql))))
@@ -188,7 +186,7 @@ async function readFinalState(site: Site): Promise<FinalState> {
     notes: (await ask(allUrls, 'SELECT owner FROM note')).flat(),
     credit: total(await ask(allUrls, 'SELECT money FROM credit')),
     columns: await readColumns(site),
-    expectedColumns: 'owner,added',
+    expectedColumns,
   }
 }
 
