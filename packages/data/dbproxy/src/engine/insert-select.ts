@@ -10,6 +10,7 @@ import type { Execution } from '../core/execution.ts'
 import type { Insert } from '../core/outline.ts'
 import { textLiteral } from '../core/plan-update.ts'
 import { planStatement } from '../core/plan.ts'
+import type { TableName } from '../core/ranges.ts'
 import type { WritePlan } from '../core/write-plan.ts'
 import { runQuery, readAll, sizeOf } from './links.ts'
 import type { Cell } from './ports.ts'
@@ -80,19 +81,21 @@ export async function selectIntoValues(
 
 interface SelectPlan {
   readonly shards: readonly number[]
+  readonly tables: readonly TableName[]
   readonly locks: boolean
 }
 
 async function readRows(
   session: SessionContext,
   query: Sql,
-  { shards, locks }: SelectPlan,
+  { shards, tables, locks }: SelectPlan,
 ): Promise<{ rows: (readonly Cell[])[]; types: readonly Cell[] }> {
   let rows: (readonly Cell[])[] = []
   let types: readonly Cell[] = []
   const reader = await readInSnapshot(session, {
     shards,
     text: query.text,
+    tables,
     accessOn: () => ({ ...readTraits, reads: locks ? 'locked rows' : 'rows' }),
     readsLater: false,
     async run(heldLinks, open) {
@@ -140,8 +143,8 @@ async function planSelect(
     context,
     read: (operand, type) => readOperand(operand, type, query.values, session.frontend),
   })
-  const { locks } = parsed.outline.body
+  const facts = { tables: outline.tables, locks: parsed.outline.body.locks }
   if (plan.kind === 'one')
-    return { shards: [plan.shard < 0 ? session.preferredShard : plan.shard], locks }
-  return plan.kind === 'stream' ? { shards: plan.shards, locks } : undefined
+    return { shards: [plan.shard < 0 ? session.preferredShard : plan.shard], ...facts }
+  return plan.kind === 'stream' ? { shards: plan.shards, ...facts } : undefined
 }

@@ -3,6 +3,7 @@ import { isSetteeError } from '@settee/kit/internal'
 import type { Sql } from '../core/compose.ts'
 import type { ReadPlan } from '../core/plan-read.ts'
 import type { Plan } from '../core/plan.ts'
+import type { TableName } from '../core/ranges.ts'
 import { anyShard } from '../core/routing.ts'
 import type { StreamPlan } from '../core/select-plans.ts'
 import type { WritePlan, Writes } from '../core/write-plan.ts'
@@ -23,6 +24,7 @@ import { writeShards, type WriteContext } from './write-shards.ts'
 export interface RunContext {
   readonly traits: Traits
   readonly call: AnyCall
+  readonly tables: readonly TableName[]
   /**
    * The client's original call, which is the only call that can be forwarded. Undefined if the
    * statement was rewritten.
@@ -78,6 +80,7 @@ async function read(
   const reader = await readInSnapshot(session, {
     shards: plan.shards,
     text: call.text,
+    tables: runContext.tables,
     accessOn: (shard) => (shard === host ? traits : { ...traits, isWrite: false }),
     readsLater: plan.kind === 'general' && readsOnHost(plan),
     async run(heldLinks, open) {

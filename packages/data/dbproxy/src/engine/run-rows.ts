@@ -84,6 +84,7 @@ export async function runWithRules(
     traits,
     call,
     originalCall,
+    tables: outline.tables,
     checkNewKeys: watchForNewKeys(session, execution),
   }
   const run = (): Promise<AnyOutcome> =>

@@ -9,17 +9,20 @@
  */
 import { currentContext } from '@settee/kit/internal'
 import type { Sql } from '../core/compose.ts'
+import type { TableName } from '../core/ranges.ts'
 import { rolledBack } from '../errors.ts'
-import { asksPerShard } from './commit-pauses.ts'
+import { asksPerShard, type Resume } from './commit-pauses.ts'
 import { openOn, runQuery, settleAll, type HeldLink } from './links.ts'
 import type { Reader } from './ports.ts'
 import { settleReaders, type AnyReader, type OpenTogether } from './read-shards.ts'
 import type { Access } from './route-cache.ts'
 import type { SessionContext } from './session-context.ts'
+import { isTableTooNew, SnapshotTransactions } from './snapshot-transactions.ts'
 
 export interface ShardRead {
   readonly shards: readonly number[]
   readonly text: string
+  readonly tables: readonly TableName[]
   readonly accessOn: (shard: number) => Access
   /** Whether a further statement reads tables, after those that `run` opens together. */
   readonly readsLater: boolean
@@ -32,14 +35,6 @@ type Result = Awaited<ReturnType<ShardRead['run']>>
 /** How long each attempt may delay commits, in ms. */
 const holdMsByAttempt = [1000, 5000, 5000]
 const cursorName = 'settee_snapshot'
-const beginTexts = {
-  postgres: ['BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1'],
-  mysql: [
-    'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ',
-    'START TRANSACTION WITH CONSISTENT SNAPSHOT',
-  ],
-}
-const endTexts = { postgres: 'COMMIT', mysql: 'COMMIT AND NO CHAIN NO RELEASE' }
 
 /** Returns the result of `read.run`. */
 export async function readInSnapshot(session: SessionContext, read: ShardRead): Promise<Result> {
@@ -94,35 +89,34 @@ async function readInPause(
   read: ShardRead,
   isWrite: boolean,
 ): Promise<Result> {
-  const { pauses } = session.engine
+  const { pauses, dialect } = session.engine
   const heldLinks: HeldLink[] = []
   for (const shard of read.shards)
     heldLinks.push(await session.acquireForSnapshot(shard, read.accessOn(shard)))
   const freeLinks = heldLinks.filter((heldLink) => mayBegin(session, heldLink))
   const isAllFree = freeLinks.length === heldLinks.length
-  const end = async (): Promise<void> => {
-    await Promise.all(freeLinks.map((heldLink) => endSnapshot(session, heldLink)))
-  }
+  const snapshots = new SnapshotTransactions(session, freeLinks, read.tables)
+  const open = isAllFree && dialect.name === 'postgres' ? openPlainly : openUpToFirstRows
   for (const holdMs of isWrite ? holdMsByAttempt.slice(-1) : holdMsByAttempt) {
-    const resume = await failOnError(
-      session,
-      pauses.pause(read.shards, isAllFree ? {} : { holdMs }),
-    )
+    let resume: Resume | undefined
     let reader: Result
     try {
-      await settleAll(freeLinks.map((heldLink) => beginSnapshot(session, heldLink)))
+      await snapshots.prepare()
+      resume = await failOnError(session, pauses.pause(read.shards, isAllFree ? {} : { holdMs }))
+      await snapshots.take()
       // The statement already runs while the coordinator confirms the pause.
       if (isAllFree) void resume()
-      reader = await read.run(heldLinks, isAllFree ? openPlainly : openUpToFirstRows)
+      reader = await read.run(heldLinks, open)
     } catch (error) {
-      void resume()
-      await end()
+      void resume?.()
+      await snapshots.end()
+      if (!isWrite && snapshots.mustRepeatAfter(error)) continue
       throw error
     }
     const hasLasted = await resume()
-    if (reader !== undefined && hasLasted) return withEnding(reader, end)
+    if (reader !== undefined && hasLasted) return withEnding(reader, () => snapshots.end())
     await reader?.close()
-    await end()
+    await snapshots.end()
     if (reader === undefined) return undefined
   }
   return failOnError(session, Promise.reject(pauseEndedError()))
@@ -136,33 +130,18 @@ function mayBegin({ engine, frontend }: SessionContext, heldLink: HeldLink): boo
   return engine.dialect.name === 'postgres' || !heldLink.isIrreplaceable
 }
 
-async function beginSnapshot({ engine }: SessionContext, heldLink: HeldLink): Promise<void> {
-  const { name } = engine.dialect
-  const end = async (): Promise<void> => {
-    await runQuery(heldLink, endTexts[name])
-  }
-  heldLink.localTransaction = { commit: end, prepare: end, rollback: end }
-  if (heldLink.pipeline !== undefined) await heldLink.pipeline.runAll(beginTexts[name])
-  else for (const text of beginTexts[name]) await runQuery(heldLink, text)
-}
-
-async function endSnapshot({ links }: SessionContext, heldLink: HeldLink): Promise<void> {
-  try {
-    await heldLink.localTransaction?.commit()
-  } catch {
-    // After an error of the statement, PostgreSQL answers COMMIT with a rollback.
-    await heldLink.localTransaction?.rollback().catch(() => links.drop(heldLink))
-  }
-  heldLink.localTransaction = undefined
-}
-
 /** A server has taken the snapshot of a statement when it sends rows, or their end. */
 const openUpToFirstRows: OpenTogether = (requests) =>
   settleReaders(
     requests.map(async ({ heldLink, sql, shape }) => {
       const reader = await openOn(heldLink, sql, shape)
       const firstRows = [reader.read()]
-      await firstRows[0]!.catch(() => {})
+      await firstRows[0]!.catch(async (error: unknown) => {
+        // Any other error belongs to rows that the statement may not need.
+        if (!isTableTooNew(error)) return
+        await reader.close()
+        throw error
+      })
       return overriding(reader, { read: () => firstRows.pop() ?? reader.read() })
     }),
   )
@@ -204,7 +183,7 @@ async function openAsCursors(
 function pauseEndedError(): Error {
   const limitMs = holdMsByAttempt.at(-1)!
   return rolledBack(
-    `its read got no common snapshot: the coordinator has changed, or a shard has not begun to respond within ${limitMs} ms`,
+    `its read got no common snapshot: the coordinator or a table has changed, or a shard has not begun to respond within ${limitMs} ms`,
   )
 }
 

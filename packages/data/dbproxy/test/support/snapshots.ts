@@ -131,6 +131,7 @@ export function testSnapshots(dialect: DialectName): void {
       testRepeatableRead(route)
     }
     testReadCommitted()
+    testRewrite()
     testOneShard()
     testSerializable()
     testWithoutCoordinator()
@@ -219,6 +220,29 @@ function testReadCommitted(): void {
       await run(client, add(101, -1), moneyOf(1)),
       100 - (await run(writer, moneyOf(101))),
     )
+  })
+}
+
+function testRewrite(): void {
+  test('reads neither miss the rows of a table that is rewritten, nor deadlock with that', async () => {
+    const migration = await connect('proxy')
+    const state = { isChanging: true }
+    const reading = (['proxy', 'pool'] as const).map(async (route) => {
+      const reader = await connect(route)
+      const totals = new Set<number>()
+      while (state.isChanging) totals.add(await run(reader, route === 'pool' ? sum : reads.stream))
+      return [...totals]
+    })
+    try {
+      for (const type of ['bigint', 'int', 'bigint', 'int', 'bigint', 'int'])
+        await run(
+          migration,
+          `ALTER TABLE account ${kind === 'mysql' ? 'MODIFY note' : 'ALTER note TYPE'} ${type}`,
+        )
+    } finally {
+      state.isChanging = false
+    }
+    assert.deepEqual(await Promise.all(reading), [[100], [100]])
   })
 }
 
