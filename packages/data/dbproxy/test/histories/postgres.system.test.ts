@@ -5,7 +5,7 @@ import { faults } from './faults.ts'
 import { runHistories } from './spawn.ts'
 
 test('histories on PostgreSQL keep their isolation levels', async (t) => {
-  const { code, stdout, stderr } = await runHistories(t, 'postgres', '1-4')
+  const { code, stdout, stderr } = await runHistories(t, 'postgres', '9-14')
   assert.equal(code, 0, stdout + stderr)
 })
 

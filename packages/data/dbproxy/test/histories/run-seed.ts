@@ -7,7 +7,7 @@ import { until } from '@settee/test-support/until'
 import { drawOperation, isDuplicate } from './clients.ts'
 import { check, checkHistory, openingBalance, owners, Violation } from './history.ts'
 import type { FinalState, History } from './history.ts'
-import type { Client, Site, Victim } from './site.ts'
+import type { Client, Route, Rows, Site, Victim } from './site.ts'
 
 export interface SeedReport {
   readonly fault: string
@@ -17,33 +17,23 @@ export interface SeedReport {
 const clientCount = 6
 /** The operations that must succeed before the fault, and again after it. */
 const operationsPerPhase = 12
-const victims = [
-  undefined,
-  undefined,
-  undefined,
-  'proxy',
-  'proxy',
-  'proxy',
-  'coordinator',
-  'coordinator',
-  'coordinator',
-  'shard',
-] as const
+/** Half of the seeds kill a process. */
+const victims = ['proxy', 'proxy', 'coordinator', 'coordinator', 'shard'] as const
 
 export async function runSeed(site: Site, seed: number): Promise<SeedReport> {
   const random = createSeededRandom(seed)
-  const victim: Victim | undefined = victims[random.below(victims.length)]
-  const [which, moves, delayMs] = [random.below(2), random.below(10) === 0, random.below(400)]
+  const victim: Victim | undefined = victims[random.below(2 * victims.length)]
+  const [which, moves, delayMs] = [random.below(2), random.below(10) === 0, random.below(150)]
   await reset(site)
   const [change, expectedColumns] =
     (await readColumns(site))[0] === 'owner'
       ? ['ADD COLUMN added int', 'owner,added']
       : ['DROP COLUMN added', 'owner']
   const history: History = { transfers: [], payments: [], notes: [], views: [] }
-  const run = { isOpen: true, successCount: 0, lastFailure: '' }
+  const run = { isOpen: true, isWaiting: false, successCount: 0, lastFailure: '' }
   const working = Promise.all(
     Array.from({ length: clientCount }, (_, index) =>
-      work(site, index % 3, createSeededRandom(random.u32()), history, run),
+      work(site, index, createSeededRandom(random.u32()), history, run),
     ),
   )
   const advance = (): Promise<unknown> => {
@@ -55,13 +45,12 @@ export async function runSeed(site: Site, seed: number): Promise<SeedReport> {
   }
   try {
     await advance()
-    const killing = sleep(moves ? delayMs : delayMs % 30).then(
-      () => victim && site.kill(victim, which),
-    )
-    await Promise.race([
-      Promise.all([killing, migrate(site, random, change), moves && site.move()]),
-      working,
-    ])
+    const killing = sleep(delayMs).then(() => victim && site.kill(victim, which))
+    const changes = [killing, migrate(site, random, change), moves && site.move()]
+    // The clients run at full speed until just after the kill.
+    const slowing = sleep(delayMs + 20).then(() => (run.isWaiting = true))
+    await Promise.race([Promise.all([...changes, slowing]), working])
+    run.isWaiting = false
     await advance()
   } finally {
     run.isOpen = false
@@ -75,52 +64,44 @@ export async function runSeed(site: Site, seed: number): Promise<SeedReport> {
 
 async function work(
   site: Site,
-  route: number,
+  index: number,
   random: Random,
   history: History,
-  run: { isOpen: boolean; successCount: number; lastFailure: string },
+  run: { isOpen: boolean; isWaiting: boolean; successCount: number; lastFailure: string },
 ): Promise<void> {
-  let client: Client | undefined
-  try {
-    for (let isFirst = true; run.isOpen; isFirst = false) {
-      try {
-        client ??= await site.connect(route)
-        await drawOperation(random, isFirst)({ kind: site.cluster.kind, client, random, history })
-        run.successCount++
-      } catch (error) {
-        if (error instanceof Violation || error instanceof TypeError) throw error
-        run.lastFailure = messageOf(error)
-        await client?.query('ROLLBACK').catch(() => {
-          client?.end()
-          client = undefined
-        })
-        if (!isDuplicate(error)) await sleep(40)
-      }
-      // While a process restarts, the others need the processor more than the clients do.
-      if (run.successCount > 5 * operationsPerPhase) await sleep(60)
+  for (let isFirst = true; run.isOpen; isFirst = false) {
+    try {
+      const operation = drawOperation(random, isFirst)
+      await site.use(`client ${index}`, index % 3, (client) =>
+        operation({ kind: site.cluster.kind, client, random, history }),
+      )
+      run.successCount++
+    } catch (error) {
+      if (error instanceof Violation || error instanceof TypeError) throw error
+      run.lastFailure = messageOf(error)
+      if (!isDuplicate(error)) await sleep(40)
     }
-  } finally {
-    client?.end()
+    // A restart needs the processor more than the clients do.
+    for (let waits = random.below(20); waits > 0 && run.isWaiting; waits--) await sleep(40)
   }
 }
 
-/** Runs statements until they succeed, on a new connection after each failure. */
-async function insist(
+/** Repeats `use` until it succeeds. */
+async function insist<Result>(
   site: Site,
-  route: number,
-  use: (client: Client) => Promise<unknown>,
-): Promise<void> {
+  route: Route,
+  use: (client: Client) => Promise<Result>,
+): Promise<Result> {
   let lastFailure = ''
-  const attempt = async (): Promise<boolean> => {
-    const client = await site.connect(route)
-    await use(client).finally(() => client.end())
-    return true
-  }
-  await until(() =>
-    attempt().catch((error: unknown) => void (lastFailure = messageOf(error))),
-  ).catch(() => {
-    throw new Violation('schema change', `a statement keeps failing: ${lastFailure}`)
+  const attempt = () =>
+    site.use('tool', route, use).then(
+      (result) => ({ result }),
+      (error: unknown) => void (lastFailure = messageOf(error)),
+    )
+  const { result } = await until(attempt, { intervalMs: 50 }).catch(() => {
+    throw new Violation('progress', `a statement keeps failing: ${lastFailure}`)
   })
+  return result
 }
 
 /** As a migration tool does, it repeats a change that has failed, unless the change says it is done. */
@@ -148,30 +129,36 @@ async function reset(site: Site): Promise<void> {
   })
 }
 
-async function readColumns({ cluster: { kind, urls, runQuery } }: Site): Promise<string[]> {
-  const sql = `SELECT column_name AS name FROM information_schema.columns WHERE table_name = 'note'
-    AND table_schema = ${kind === 'mysql' ? 'DATABASE()' : "'public'"} ORDER BY ordinal_position`
-  const lists = await Promise.all(Object.values(urls).map((url) => runQuery(url, sql)))
-  return lists.map((rows) => rows.map(({ name }) => name).join())
+/** Reads the shards directly. */
+async function ask(site: Site, urls: readonly string[], sql: string): Promise<Rows[]> {
+  return Promise.all(urls.map((url) => insist(site, url, (client) => client.query(sql))))
 }
 
-/** Reads the shards directly, when no branch is prepared any more. */
+async function readColumns(site: Site): Promise<string[]> {
+  const { kind, urls } = site.cluster
+  const sql = `SELECT column_name FROM information_schema.columns WHERE table_name = 'note'
+    AND table_schema = ${kind === 'mysql' ? 'DATABASE()' : "'public'"} ORDER BY ordinal_position`
+  return (await ask(site, Object.values(urls), sql)).map((rows) => rows.join())
+}
+
+/** Waits until no branch is prepared any more. */
 async function readFinalState(site: Site, expectedColumns: string): Promise<FinalState> {
-  const { kind, urls, servers, runQuery } = site.cluster
-  const ask = async (all: readonly string[], sql: string): Promise<never[]> =>
-    (await Promise.all(all.map((url) => runQuery(url, sql))))
-      .flat()
-      .map((row) => Object.values(row) as never)
-  const prepared = kind === 'mysql' ? 'XA RECOVER' : 'SELECT gid FROM pg_prepared_xacts'
-  const serverUrls = servers.map(({ url }) => url)
-  await until(async () => (await ask(serverUrls, prepared)).length === 0).catch(() => {
+  const { movingUrls, cluster } = site
+  const allUrls = Object.values(cluster.urls)
+  const prepared = cluster.kind === 'mysql' ? 'XA RECOVER' : 'SELECT gid FROM pg_prepared_xacts'
+  await until(async () => (await ask(site, movingUrls, prepared)).flat().length === 0, {
+    intervalMs: 50,
+  }).catch(() => {
     throw new Violation('progress', 'a branch stays prepared')
   })
-  const [allUrls, beganAt] = [Object.values(urls), performance.now()]
-  const balances = await ask(site.movingUrls, 'SELECT owner, money FROM account')
-  const entries = await ask(site.movingUrls, 'SELECT owner, transfer, amount FROM entry')
+  const numbers = async (urls: readonly string[], sql: string): Promise<never[]> =>
+    (await ask(site, urls, sql)).flat().map((row) => row.map(Number) as never)
   const total = (rows: readonly number[][]): number =>
     rows.reduce((sum, row) => sum + row.at(-1)!, 0)
+  const beganAt = performance.now()
+  const balances = await numbers(movingUrls, 'SELECT owner, money FROM account')
+  const entries = await numbers(movingUrls, 'SELECT owner, transfer, amount FROM entry')
+  const payments = (await ask(site, movingUrls, 'SELECT id, reference FROM payment')).flat()
   return {
     view: {
       description: 'the audit',
@@ -182,9 +169,9 @@ async function readFinalState(site: Site, expectedColumns: string): Promise<Fina
       balances,
       totals: [total(balances)],
     },
-    payments: await ask(site.movingUrls, 'SELECT id, reference FROM payment'),
-    notes: (await ask(allUrls, 'SELECT owner FROM note')).flat(),
-    credit: total(await ask(allUrls, 'SELECT money FROM credit')),
+    payments: payments.map(([id, reference]) => [Number(id), reference!]),
+    notes: (await numbers(allUrls, 'SELECT owner FROM note')).flat(),
+    credit: total(await numbers(allUrls, 'SELECT money FROM credit')),
     columns: await readColumns(site),
     expectedColumns,
   }

@@ -18,6 +18,8 @@ import { startTestCluster, type TestCluster } from '../support/cluster.ts'
 
 export type Database = 'postgres' | 'mysql' | 'mariadb'
 export type Victim = 'proxy' | 'shard' | 'coordinator'
+/** 0 and 1 are the proxies, 2 is the pool, and a URL is a shard. */
+export type Route = number | string
 export type Rows = readonly (readonly (string | null)[])[]
 
 export interface Client {
@@ -51,6 +53,8 @@ export class Site implements AsyncDisposable {
   #mover!: Child
   #proxies!: readonly Child[]
   #pool!: pg.Pool | mysql.Pool
+  /** Connections outlive a seed, as they must outlive the faults of their shards. */
+  readonly #clients = new Map<string, Client>()
   #moveCount = 0
 
   async open(database: Database): Promise<void> {
@@ -94,6 +98,7 @@ export class Site implements AsyncDisposable {
             ),
           }).on('error', () => {})
     stack.defer(() => this.#pool.end())
+    stack.defer(() => this.#clients.forEach((client) => client.end()))
   }
 
   /** The addresses of the shards that have the moving tables. */
@@ -102,21 +107,45 @@ export class Site implements AsyncDisposable {
     return names.map((name) => this.cluster.urls[name]!)
   }
 
-  /** @param route 0 and 1 are the proxies, and 2 is the pool. */
-  async connect(route: number, database = 'db0'): Promise<Client> {
-    const login = { host: '127.0.0.1', user: 'worker', password: 'worker', database }
-    const port = Number(this.#proxies[route]?.output)
-    if (this.cluster.kind === 'mysql') {
+  /**
+   * Runs `work` on the connection with this name. After an error it rolls back, and replaces the
+   * connection if that fails.
+   */
+  async use<Result>(
+    name: string,
+    route: Route,
+    work: (client: Client) => Promise<Result>,
+  ): Promise<Result> {
+    const key = `${name} ${route}`
+    const client = this.#clients.get(key) ?? (await this.connect(route))
+    this.#clients.set(key, client)
+    try {
+      return await work(client)
+    } catch (error) {
+      await client.query('ROLLBACK').catch(() => {
+        client.end()
+        this.#clients.delete(key)
+      })
+      throw error
+    }
+  }
+
+  async connect(route: Route, database = 'db0'): Promise<Client> {
+    const { kind } = this.cluster
+    const port = typeof route === 'number' && Number(this.#proxies[route]?.output)
+    const url =
+      typeof route === 'string' ? route : `${kind}://worker:worker@127.0.0.1:${port}/${database}`
+    if (kind === 'mysql') {
       const connection = await (route === 2
         ? (this.#pool as mysql.Pool).getConnection()
-        : mysql.createConnection({ ...login, port }))
+        : mysql.createConnection(url))
       connection.on('error', () => {})
       const query = async (sql: string) =>
         textsOf((await connection.query({ sql, rowsAsArray: true }))[0])
       return { query, end: () => connection.destroy() }
     }
     const pooled = route === 2 ? await (this.#pool as pg.Pool).connect() : undefined
-    const client = pooled ?? new pg.Client({ ...login, port }).on('error', () => {})
+    const client = pooled ?? new pg.Client(url).on('error', () => {})
     if (pooled === undefined) await (client as pg.Client).connect()
     return {
       query: async (text) => textsOf((await client.query({ text, rowMode: 'array' })).rows),
