@@ -11,9 +11,9 @@ const proxy: UnparsedCommand = {
   words: 'dbproxy',
   summary: 'Run a proxy that presents many PostgreSQL or MySQL databases as one.',
   group: 'Run',
-  details: `--rules FILE is required. The proxy needs the control plane only to commit on
-several shards, and for --rules NAME. Clients see the database under the name
-that it has on the first shard.
+  details: `--rules FILE is required. The proxy needs the control plane (settee server) to
+read or commit on several shards, and for --rules NAME. Clients see the database
+under the name that it has on the first shard.
 
 Related commands:
     settee dbproxy explain SQL    Show where a statement would go.

@@ -35,7 +35,7 @@ const name = 'dbproxy'
 
 /**
  * Creates the application that `settee dbproxy` runs. With rules from a file, the proxy starts
- * without the control plane, and needs the control plane only to commit on several shards. The
+ * without the control plane, and needs the control plane only to read or commit on several shards. The
  * proxy's reports use the connection of the dynamic settings. That connection is opened last, so
  * that the SQL listener does not wait for it.
  */
