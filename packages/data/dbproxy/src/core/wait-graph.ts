@@ -16,6 +16,7 @@ export type Wait = readonly [Backend, Backend]
  * within one shard has no victim here, because its server ends it.
  * @param lockWaits the waits that the servers report.
  * @param siblingWaits pairs of backends of one transaction, of which the second waits for a lock.
+ *   A backend that is paired with itself runs a schema change, and counts as less than the others.
  */
 export function isVictim(
   waiter: Backend,
@@ -23,14 +24,19 @@ export function isVictim(
   siblingWaits: readonly Wait[],
 ): boolean {
   const blockers = Map.groupBy(lockWaits, ([from]) => from)
-  const siblings = Map.groupBy(siblingWaits, ([from]) => from)
+  const spared = new Set(siblingWaits.flatMap(([from, to]) => (from === to ? from : [])))
+  const rankOf = (backend: Backend): string => `${spared.has(backend) ? 0 : 1}${backend}`
+  const siblings = Map.groupBy(
+    siblingWaits.filter(([from, to]) => from !== to),
+    ([from]) => from,
+  )
   const reached = new Set([waiter])
   for (const backend of reached) {
     for (const [, blocker] of blockers.get(backend) ?? []) {
       reached.add(blocker)
       for (const [, sibling] of siblings.get(blocker) ?? []) {
         if (sibling === waiter) return true
-        if (sibling < waiter) reached.add(sibling)
+        if (rankOf(sibling) < rankOf(waiter)) reached.add(sibling)
       }
     }
   }

@@ -16,6 +16,7 @@ import { findTriggerColumns, hasGlobalKeys } from '../core/unique-keys.ts'
 import { dbproxyError } from '../errors.ts'
 import type { Dialect } from './dialect.ts'
 import type { RunSql, Shard } from './components.ts'
+import { briefSelect } from './links.ts'
 import type { Cell } from './ports.ts'
 
 type Rows = readonly (readonly Cell[])[]
@@ -113,7 +114,8 @@ export class Catalog {
    */
   async #checkRowPlacement(table: Table): Promise<void> {
     const { quote } = this.#dialect
-    const sql = `SELECT ${quote(table.key!)} FROM ${quote(table.name)} LIMIT ${sampleCount}`
+    const head = briefSelect[this.#dialect.name]
+    const sql = `${head} ${quote(table.key!)} FROM ${quote(table.name)} LIMIT ${sampleCount}`
     const checks = table.shards.map(async (index) => {
       const shard = this.#shards[index]!
       // A shard that is down or locked is skipped, so that it does not block the other shards.

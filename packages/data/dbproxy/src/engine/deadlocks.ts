@@ -24,6 +24,7 @@ export interface Member {
 }
 
 interface Watch {
+  readonly session: object
   /** The transaction's own list, which is empty once the transaction has ended. */
   readonly members: readonly Member[]
   /** The backends' real ids, where a pooler has given the driver another id. */
@@ -60,6 +61,7 @@ export class Deadlocks {
   readonly #active = new Set<Watch>()
   /** The last watch of each session. It outlives the transaction, whose rollback may precede the error. */
   readonly #watches = new WeakMap<object, Watch>()
+  readonly #sparedSessions = new Set<object>()
   readonly #pooledServers = new WeakSet<Server>()
   readonly #skippedServers = new Set<Server>()
   #isRunning = false
@@ -72,10 +74,23 @@ export class Deadlocks {
 
   /** @param session any object that identifies the session. */
   watch(session: object, members: readonly Member[]): void {
-    const watch = { members, explainedAt: performance.now(), victimRounds: 0 }
+    const watch = { session, members, explainedAt: performance.now(), victimRounds: 0 }
     this.#watches.set(session, watch)
     this.#active.add(watch)
     if (!this.#isRunning) void this.#run()
+  }
+
+  /**
+   * Runs a schema change, which loses a deadlock only against another one. It blocks whole tables, so
+   * under traffic it could otherwise lose each time.
+   */
+  async spare<Result>(session: object, run: () => Promise<Result>): Promise<Result> {
+    this.#sparedSessions.add(session)
+    try {
+      return await run()
+    } finally {
+      this.#sparedSessions.delete(session)
+    }
   }
 
   /**
@@ -168,6 +183,7 @@ export class Deadlocks {
       const backends = watch.members.map((member) => backendOf(watch, member))
       for (const waiter of backends.filter((one) => waiters!.has(one))) {
         watch.explainedAt = performance.now()
+        if (this.#sparedSessions.has(watch.session)) ownWaits.push([waiter, waiter])
         for (const one of backends)
           if (one !== waiter && blockers!.has(one)) ownWaits.push([one, waiter])
       }

@@ -15,7 +15,7 @@ import {
 import { chunksOf, type KeyCheck } from '../core/write-plan.ts'
 import { rolledBack } from '../errors.ts'
 import { codeOf, type Entry } from './global-index.ts'
-import { runQuery, type HeldLink } from './links.ts'
+import { briefSelect, runQuery, type HeldLink } from './links.ts'
 import type { Cell } from './ports.ts'
 import { giveWay } from './repeat-write.ts'
 import type { SessionContext } from './session-context.ts'
@@ -119,10 +119,8 @@ async function readCommitted(
 ): Promise<Rows | undefined> {
   if (mayLockTables(session, shard)) return undefined
   if (memberOn(session, shard) === undefined) return runSeparately(session, shard, select)
-  // The first comment is for MariaDB, and the second for MySQL.
-  const head =
-    '/*M! SET STATEMENT lock_wait_timeout = 1 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 1) */'
-  return runSeparately(session, shard, select.replace('SELECT', head)).catch((error: unknown) => {
+  const sql = select.replace('SELECT', briefSelect.mysql)
+  return runSeparately(session, shard, sql).catch((error: unknown) => {
     if (codeOf(error) !== 1205) throw error
     return undefined
   })

@@ -1,4 +1,4 @@
-/** Repeats a write whose unique keys have collided with a schema change or with other writers. */
+/** Repeats a statement that has collided with a schema change, or with other writers of a unique key. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { tableOf } from '../core/context.ts'
 import type { Execution } from '../core/execution.ts'
@@ -12,6 +12,8 @@ import type { SessionContext } from './session-context.ts'
 
 const maxAttempts = 10
 const firstPauseMs = 5
+/** MySQL: a table was rebuilt between the statement's snapshot and its read. */
+const tableIsNewer = 1412
 const attempts = new WeakMap<object, number>()
 /** The errors after which a statement should run again, each with what it must wait for. */
 const waits = new WeakMap<object, () => Promise<unknown>>()
@@ -37,7 +39,9 @@ export async function repeatAfterGivingWay<Outcome>(
     const attempt = attempts.get(execution.sql) ?? 1
     const backOff = (): Promise<void> => pause(Math.random() * firstPauseMs * 2 ** attempt)
     const wait =
-      isAlone && isInsertDeadlock(error, execution) ? backOff : waits.get(error as object)
+      isAlone && (isInsertDeadlock(error, execution) || codeOf(error) === tableIsNewer)
+        ? backOff
+        : waits.get(error as object)
     if (wait === undefined) throw error
     // MySQL has rolled the statement back to a savepoint.
     const isUndone = isAlone || session.engine.dialect.name === 'mysql'

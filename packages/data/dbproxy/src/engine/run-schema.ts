@@ -228,7 +228,9 @@ function runAtomically(
     transaction.definitions = undefined
   }
   const parts = shards.map((shard) => ({ shard, sql: call }))
-  return write(session, { kind: 'write', parts, isBroadcast: true }, call)
+  return engine.deadlocks.spare(session.links, () =>
+    write(session, { kind: 'write', parts, isBroadcast: true }, call),
+  )
 }
 
 async function lockChange(

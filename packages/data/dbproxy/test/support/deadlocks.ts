@@ -3,9 +3,10 @@ import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
 import { mysqlFlavour, startMysqlFamily } from '@settee/databases/mysql-flavour'
 import { startPooler } from '@settee/test-support/pooler'
+import { until } from '@settee/test-support/until'
 import { defineRules } from '../../src/core/layout.ts'
 import type { DialectName } from '../../src/engine/ports.ts'
-import { startTestCluster, type TestCluster } from './cluster.ts'
+import { startTestCluster, withNewShards, type TestCluster } from './cluster.ts'
 import { openSqlClient, type SqlClient } from './differential.ts'
 import { startProxy } from './joins.ts'
 
@@ -111,6 +112,7 @@ export function testDeadlocks(kind: DialectName): void {
       test(`one victim gets the database's error: ${name}`, () => play(parties))
     testSingleStatement()
     testLongWait(kind)
+    testSchemaChange(kind)
     if (kind === 'postgres') testPooler()
     else testHiddenWaits()
   })
@@ -126,6 +128,36 @@ function testSingleStatement(): void {
     await run(holder, add('10'), 'COMMIT')
     assert.equal((await writing).error, deadlockCode)
     assert.equal(await sumOf('10, 110'), 2)
+  })
+}
+
+function testSchemaChange(kind: DialectName): void {
+  test('a schema change that waits for a transaction neither fails nor blocks it for long', async () => {
+    const own = await withNewShards(cluster, 3)
+    const options = { rules: { ...rules, name: 'changed' }, tx: cluster.tx }
+    const [changer, writer] = [
+      stack.use(await openSqlClient(own, options)),
+      stack.use(await openSqlClient(own, options)),
+    ]
+    await run(changer, 'CREATE TABLE account (id int PRIMARY KEY, money int)')
+    await run(writer, 'BEGIN', add('101'))
+    const changing = run(changer, 'ALTER TABLE account ADD note int')
+    const waits =
+      kind === 'postgres'
+        ? "pg_stat_activity WHERE query LIKE 'ALTER%' AND wait_event_type = 'Lock'"
+        : "information_schema.PROCESSLIST WHERE INFO LIKE 'ALTER%' AND STATE LIKE 'Waiting%'"
+    const countOf = async (from: string): Promise<number> =>
+      (await own.runQuery(own.urls['s1']!, `SELECT 1 FROM ${from}`)).length
+    await until(async () => (await countOf(waits)) > 0)
+    // A new pool reads a sample of the table on each shard.
+    await run(
+      stack.use(await openSqlClient(own, options)),
+      kind === 'postgres' ? 'SELECT 1' : add('2'),
+    )
+    if (kind === 'mysql') assert.equal(await countOf(waits.replace('ALTER%', '%LIMIT 40')), 0)
+    const { error } = await writer.runQuery(add('1'))
+    assert.equal(error, kind === 'postgres' ? deadlockCode : undefined)
+    await Promise.all([run(writer, 'COMMIT'), changing])
   })
 }
 
