@@ -10,4 +10,12 @@ export interface Execution {
   readonly outline: Outline
   readonly context: Context
   readonly read: ReadOperand
+  /** What earlier attempts of an upsert have found on other shards. */
+  readonly conflicts?: readonly Conflict[]
+}
+
+/** A shard that has a row with the same value of a unique key. */
+export interface Conflict {
+  readonly keyName: string
+  readonly shard: number
 }

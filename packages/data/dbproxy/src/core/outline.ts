@@ -269,6 +269,8 @@ export interface Insert {
    * value.
    */
   readonly assignments: readonly Assignment[]
+  /** All columns that are assigned on conflict, in lower case. */
+  readonly assignedColumns: readonly string[]
   /** MySQL's REPLACE, which deletes conflicting rows. */
   readonly replaces: boolean
   /** Set for PostgreSQL. */

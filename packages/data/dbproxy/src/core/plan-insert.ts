@@ -10,6 +10,7 @@ import type { Insert, InsertRow, Operand } from './outline.ts'
 import { checkOfInsert, locateValues, type StoredValueOf } from './plan-insert-keys.ts'
 import { refuseAutoIncrement, planInsertSelect } from './plan-insert-select.ts'
 import { asStoredValue, returnAddresses } from './plan-unique.ts'
+import { lockConflicts } from './plan-upsert.ts'
 import type { Range } from './ranges.ts'
 import { columnsOf, idColumnsOf, keyedTableOf, movesRowError } from './route-write.ts'
 import { findShard } from './routing.ts'
@@ -42,11 +43,15 @@ export function planInsert(
     return planInsertSelect(insert, routing, execution, findScatterShards)
   return evaluateValues(insert, table, execution, (evaluated) =>
     checkZeroMode(evaluated, table, execution, (isZeroGenerated) =>
-      planRows(
+      lockConflicts(
         evaluated,
-        routing,
+        () => findStoredValues(evaluated, [], execution),
         execution,
-        demandsOf(evaluated, table, execution, isZeroGenerated),
+        (shardsByRow) =>
+          planRows(evaluated, routing, execution, {
+            demands: demandsOf(evaluated, table, execution, isZeroGenerated),
+            shardsByRow,
+          }),
       ),
     ),
   )
@@ -158,7 +163,10 @@ function planRows(
   insert: Insert,
   routing: Routing,
   execution: Execution,
-  demands: readonly IdDemand[],
+  {
+    demands,
+    shardsByRow,
+  }: { demands: readonly IdDemand[]; shardsByRow: ReadonlyMap<number, number> },
 ): WritePlan {
   const { context, sql, read, outline } = execution
   const table = tableOf(context, insert.table)!
@@ -169,7 +177,7 @@ function planRows(
         ids: new Map(rows.map((row, at) => [row, ids[index]![at]!])),
       }))
       .filter((one) => one.ids.size > 0)
-    const rowsByShard = groupRowsByShard(insert, table, filledColumns, execution)
+    const rowsByShard = groupRowsByShard(insert, filledColumns, shardsByRow, execution)
     const shards = [...rowsByShard.keys()]
     // Subqueries are evaluated on the shard that receives the row.
     const subqueryShard = findShard(
@@ -296,10 +304,11 @@ function demandsOf(
 
 function groupRowsByShard(
   insert: Insert,
-  table: Table,
   filledColumns: readonly FilledColumn[],
+  shardsByRow: ReadonlyMap<number, number>,
   { context, read }: Execution,
 ): Map<number, number[]> {
+  const table = tableOf(context, insert.table)!
   const allRows = insert.rows.map((_, index) => index)
   if (table.key === undefined) return new Map(table.shards.map((shard) => [shard, allRows]))
   const key = table.key.toLowerCase()
@@ -312,7 +321,9 @@ function groupRowsByShard(
     const { start = insert.table.start, operand: explicitOperand } = row.values[at] ?? {}
     const operand: Operand | undefined =
       text === undefined ? explicitOperand : { kind: 'string', text, start, cast: keyedTable.type }
-    const shard = findWrittenShard(operand, keyedTable, text === undefined ? read : () => text)
+    const shard =
+      shardsByRow.get(index) ??
+      findWrittenShard(operand, keyedTable, text === undefined ? read : () => text)
     if (typeof shard === 'string')
       throw unroutableKeyError(start, at < 0 ? 'null' : shard, keyedTable)
     if (rowsByShard.has(shard)) rowsByShard.get(shard)!.push(index)

@@ -27,6 +27,7 @@ import { GlobalIndex, randomId, type Entry } from './global-index.ts'
 import { openOn, readAll, runQuery, settleAll, tooLarge, type HeldLink } from './links.ts'
 import { sweepSometimes } from './maintain-index.ts'
 import type { Cell } from './ports.ts'
+import { conflictsByError } from './repeat-upsert.ts'
 import type { SessionContext } from './session-context.ts'
 
 type Rows = readonly (readonly Cell[])[]
@@ -194,8 +195,16 @@ async function checkOtherShards(scope: KeyScope, entries: readonly Entry[]): Pro
     const values = entries.flatMap((entry) => (entry.shard === shard ? [] : entry.value))
     return findStoredValues(scope, shard, values)
   })
-  const [value] = (await settleAll(searches)).flat()
-  if (value !== undefined) throw conflictError(session, check, key, value)
+  const found = await settleAll(searches)
+  const [value] = found.flat()
+  if (value === undefined) return
+  const error = conflictError(session, check, key, value)
+  const shards = check.table.shards.filter((_, at) => found[at]!.length > 0)
+  conflictsByError.set(
+    error,
+    shards.map((shard) => ({ keyName: key.name, shard })),
+  )
+  throw error
 }
 
 function conflictError(

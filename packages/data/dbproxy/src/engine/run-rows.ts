@@ -25,6 +25,7 @@ import { findInsertSelectRefusal, selectIntoValues } from './insert-select.ts'
 import { runQuery } from './links.ts'
 import type { Side } from './components.ts'
 import { readByIndex } from './read-by-index.ts'
+import { followConflicts } from './repeat-upsert.ts'
 import { repeatAfterGivingWay, watchForNewKeys } from './repeat-write.ts'
 import { runPlan, write, type RunContext } from './run-plan.ts'
 import { changeSchema } from './run-schema.ts'
@@ -87,10 +88,12 @@ export async function runWithRules(
     tables: outline.tables,
     checkNewKeys: watchForNewKeys(session, execution),
   }
-  const run = (): Promise<AnyOutcome> =>
+  const runOnce = (current: Plan): Promise<AnyOutcome> =>
     isStateful
-      ? runStateful(session, plan, { outline, context }, runContext)
-      : readByIndex(session, plan, execution, (one) => runPlan(session, one, runContext))
+      ? runStateful(session, current, { outline, context }, runContext)
+      : readByIndex(session, current, execution, (one) => runPlan(session, one, runContext))
+  const run = (): Promise<AnyOutcome> =>
+    plan.kind === 'one' ? runOnce(plan) : followConflicts(session, execution, plan, runOnce)
   return repeatAfterGivingWay(session, execution, run, () => runAgain(session, call, originalCall))
 }
 

@@ -360,6 +360,9 @@ function insertOf(statement: Ast.InsertStatement, reader: QueryReader): Insert {
     mayConflict: statement.isIgnore || onDuplicate !== undefined,
     conflict: undefined,
     assignments: (onDuplicate?.items ?? []).filter((item) => !keepsValue(item)).map(assignmentOf),
+    assignedColumns: (onDuplicate?.items ?? []).map(({ column }) =>
+      column.column.name.toLowerCase(),
+    ),
     replaces: statement.kind === 'replace',
   }
 }

@@ -241,6 +241,7 @@ function insertOf(node: Fields, reader: QueryReader): Insert | { kind: 'other' }
   const keys = list(conflict, 'infer', 'indexElems').map(
     (one) => stringAt(one, 'IndexElem', 'name')?.toLowerCase() ?? '',
   )
+  const assignments = assignmentsOf(conflict?.['targetList'], reader)
   const columnsClose = columns[0] && text.closing(text.indexOf(columns[0]) - 1)
   return {
     kind: 'insert',
@@ -266,9 +267,8 @@ function insertOf(node: Fields, reader: QueryReader): Insert | { kind: 'other' }
     },
     mayConflict: conflict !== undefined,
     conflict: keys.length === 0 ? undefined : keys,
-    assignments: assignmentsOf(conflict?.['targetList'], reader).filter(
-      ({ column, value }) => value.column?.column !== column.column,
-    ),
+    assignedColumns: assignments.map(({ column }) => column.column),
+    assignments: assignments.filter(({ column, value }) => value.column?.column !== column.column),
     replaces: false,
   }
 }

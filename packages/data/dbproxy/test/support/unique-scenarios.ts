@@ -60,7 +60,29 @@ function sourcesOfValues(server: Server): Scenarios {
   const trigger = (event: string): string =>
     `CREATE TRIGGER t_${event} BEFORE ${event} ON t FOR EACH ROW ${isPostgres ? 'EXECUTE FUNCTION set_v()' : 'SET NEW.v = NEW.n % 10'}`
   const [first, second] = isPostgres ? ['$1', '$2'] : ['?', '?']
+  const byValue = isPostgres ? 'ON CONFLICT (v) DO UPDATE SET' : 'ON DUPLICATE KEY UPDATE'
+  const copy = (column: string): string =>
+    `${column} = ${isPostgres ? `excluded.${column}` : `VALUES(${column})`}`
+  const ignoring = (rows: string): string =>
+    isPostgres
+      ? `INSERT INTO t VALUES ${rows} ON CONFLICT DO NOTHING`
+      : `INSERT IGNORE INTO t VALUES ${rows}`
   return {
+    'an upsert finds its row on another shard': [
+      create('v varchar(9) UNIQUE, n int'),
+      "INSERT INTO t VALUES (1, 'a', 0), (101, 'b', 0)",
+      bound(`INSERT INTO t VALUES (102, ${first}, ${second}) ${byValue} ${copy('n')}`, 'a', 1),
+      ignoring("(2, 'b', 2), (3, 'b', 2), (4, 'c', 2), (104, NULL, 2)"),
+      'BEGIN',
+      "INSERT INTO t VALUES (5, 'd', 3)",
+      `INSERT INTO t VALUES (105, 'd', 4), (6, 'b', 5), (106, 'e', 6) ${byValue} ${copy('v')}, ${copy('n')}`,
+      ignoring("(107, 'a', 7)"),
+      'COMMIT',
+      refused(`INSERT INTO t VALUES (108, 'a', 8) ${byValue} ${copy('user_id')}`, /another shard/),
+      'SELECT * FROM t ORDER BY user_id',
+      'SELECT * FROM t WHERE user_id < 100 ORDER BY user_id',
+      'SELECT * FROM t WHERE user_id >= 100 ORDER BY user_id',
+    ],
     'defaults, subqueries and parameters': [
       create('v int DEFAULT 7 UNIQUE, n int'),
       'INSERT INTO t (user_id) VALUES (1)',
@@ -240,7 +262,7 @@ const mysql: Scenarios = {
     'SET autocommit = 0',
     'INSERT INTO t VALUES (1, 1)',
     fails('INSERT INTO t VALUES (101, 2), (101, 1)'),
-    refused('INSERT IGNORE INTO t VALUES (101, 1)', /another shard/),
+    'INSERT IGNORE INTO t VALUES (101, 1)',
     refused('REPLACE INTO t VALUES (101, 1)', /another shard/),
     refused('UPDATE t SET v = 5 WHERE rand() < 2', /rand\(\) chooses the rows/),
     'SET autocommit = 1',

@@ -85,8 +85,9 @@ function rowChanges(kind: DialectName): Scenarios {
     ],
     'an upsert by the primary key finds its row, or is refused': [
       `INSERT INTO orders VALUES (2, 101, 50) ${upsert} user_id = 101, amount = 50`,
+      `INSERT INTO orders VALUES (2, 1, 0) ${upsert} amount = 0`,
       refused(
-        `INSERT INTO orders VALUES (2, 1, 0) ${upsert} amount = 0`,
+        `INSERT INTO orders VALUES (2, 1, 0) ${upsert} user_id = 1`,
         /on another shard has the same "id"/,
       ),
       refused(`INSERT INTO orders VALUES (2, 101, 0) ${upsert} user_id = 1`, /move a row/),
