@@ -97,7 +97,7 @@ export async function openAll(
   const mismatchIndex = readers.findIndex((reader) => !hasSameColumns(reader, readers[0]!))
   if (mismatchIndex < 0) return readers
   await closeAll(readers)
-  const message = `${heldLinks[0]!.server.name} and ${heldLinks[mismatchIndex]!.server.name} return different columns; make their table definitions identical`
+  const message = `${heldLinks[0]!.server.name} and ${heldLinks[mismatchIndex]!.server.name} return different columns; run it again if a schema change is in progress, or else make their table definitions identical`
   throw dbproxyError('SETTEE_DBPROXY_SCHEMA_DIFFERS', message)
 }
 

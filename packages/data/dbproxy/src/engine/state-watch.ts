@@ -10,7 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { isSetteeError, messageOf, type Clock } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import { hasCode } from '../move/state.ts'
-import { forgetOwnTables } from '../shards/own-tables.ts'
+import { forgetOwnTables, ownSchema } from '../shards/own-tables.ts'
 import { stateLeaseMs, StateTable } from '../shards/state-table.ts'
 import type { Shard } from './components.ts'
 import type { DialectName } from './ports.ts'
@@ -36,6 +36,7 @@ export class StateWatch {
   /** Whether the first shard does not answer. */
   isUnreachable = false
   readonly #id = randomUUID()
+  readonly #grantTarget: string
   readonly #shards: readonly Shard[]
   readonly #clock: Clock
   readonly #onChange: () => void
@@ -58,6 +59,7 @@ export class StateWatch {
   /** @param onChange discards everything that was derived from the catalog or the records. */
   constructor(dialect: DialectName, shards: readonly Shard[], clock: Clock, onChange: () => void) {
     this.table = new StateTable(dialect, shards[0]!)
+    this.#grantTarget = dialect === 'postgres' ? `ALL TABLES IN SCHEMA ${ownSchema}` : '*'
     this.#shards = shards
     this.#clock = clock
     this.#onChange = onChange
@@ -215,7 +217,7 @@ export class StateWatch {
     if (isSetteeError(error)) throw error
     throw badOption(
       `${this.#shards[0]!.primary.name} refuses the table settee_shard_state (${messageOf(error)}); ` +
-        'grant this login SELECT, INSERT, UPDATE and DELETE on it',
+        `as an administrator, run on each shard: GRANT SELECT, INSERT, UPDATE, DELETE ON ${this.#grantTarget} TO the_user`,
     )
   }
 

@@ -109,8 +109,35 @@ export function testTools(kind: DialectName): void {
     test('a process notices the schema change of another before its next write', testCatalog)
     test('a changed rule is accepted only if the rows fit it, and outdates the old one', testRules)
     test('after a move, a process with the old rules does not answer', testMove)
+    if (isPostgres) test('a login with ordinary grants gets the GRANT that it lacks', testGrant)
     if (isPostgres) test("a dump's statements for Settee's tables restore", testRestore)
   })
+}
+
+async function testGrant(): Promise<void> {
+  const cluster = await createShards()
+  await using owner = await connect(cluster, { orders: byUser })
+  await owner.run(
+    'CREATE TABLE orders (user_id int, reference int UNIQUE)',
+    'INSERT INTO orders VALUES (1, 1), (101, 2)',
+  )
+  await direct(cluster, 's0', "CREATE USER the_user PASSWORD 'pw'")
+  const grant = async (sql: string): Promise<void> => {
+    for (const shard of cluster.shards) await direct(cluster, shard, sql)
+  }
+  await grant('GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO the_user')
+  const login = { username: 'the_user', password: 'pw' }
+  const entries = Object.entries(cluster.urls).map(([name, url]) => [
+    name,
+    Object.assign(new URL(url), login).href,
+  ])
+  await using user = await connect(
+    { ...cluster, urls: Object.fromEntries(entries) },
+    { orders: byUser },
+  )
+  const insert = 'INSERT INTO orders VALUES (2, 3), (102, 4)'
+  await grant((await user.fails(insert, 'SETTEE_DBPROXY_BAD_OPTION')).split('each shard: ')[1]!)
+  await user.run(insert)
 }
 
 async function testLogin(): Promise<void> {
