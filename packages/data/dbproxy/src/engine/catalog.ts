@@ -14,9 +14,8 @@ import { findStable } from '../core/stable-functions.ts'
 import { readUniqueKeys, type UniqueKey } from '../core/key-definitions.ts'
 import { findTriggerColumns, hasGlobalKeys } from '../core/unique-keys.ts'
 import { dbproxyError } from '../errors.ts'
-import type { Dialect } from './dialect.ts'
+import { briefSelect, type Dialect } from './dialect.ts'
 import type { RunSql, Shard } from './components.ts'
-import { briefSelect } from './links.ts'
 import type { Cell } from './ports.ts'
 
 type Rows = readonly (readonly Cell[])[]

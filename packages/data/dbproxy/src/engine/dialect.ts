@@ -97,3 +97,14 @@ export interface Dialect extends Grammar {
     runQuery: (text: string) => Promise<readonly (readonly Cell[])[]>,
   ): Promise<number[]>
 }
+
+/**
+ * Begins a SELECT on a separate connection that soon fails if its table is locked. A schema change
+ * that blocks it may be waiting for the caller's transaction. MariaDB reads the first comment, and
+ * MySQL the second.
+ */
+export const briefSelect = {
+  postgres: 'SET LOCAL lock_timeout = 100; SELECT',
+  mysql:
+    '/*M! SET STATEMENT lock_wait_timeout = 1 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 1) */',
+} as const

@@ -54,11 +54,7 @@ const kindsOfKeys: Scenarios = {
   ),
 }
 
-function sourcesOfValues(server: Server): Scenarios {
-  const isPostgres = server === 'postgres'
-  const upsert = isPostgres ? 'ON CONFLICT (user_id) DO UPDATE SET' : 'ON DUPLICATE KEY UPDATE'
-  const trigger = (event: string): string =>
-    `CREATE TRIGGER t_${event} BEFORE ${event} ON t FOR EACH ROW ${isPostgres ? 'EXECUTE FUNCTION set_v()' : 'SET NEW.v = NEW.n % 10'}`
+function upserts(isPostgres: boolean): Scenarios {
   const [first, second] = isPostgres ? ['$1', '$2'] : ['?', '?']
   const byValue = isPostgres ? 'ON CONFLICT (v) DO UPDATE SET' : 'ON DUPLICATE KEY UPDATE'
   const copy = (column: string): string =>
@@ -83,6 +79,17 @@ function sourcesOfValues(server: Server): Scenarios {
       'SELECT * FROM t WHERE user_id < 100 ORDER BY user_id',
       'SELECT * FROM t WHERE user_id >= 100 ORDER BY user_id',
     ],
+  }
+}
+
+function sourcesOfValues(server: Server): Scenarios {
+  const isPostgres = server === 'postgres'
+  const upsert = isPostgres ? 'ON CONFLICT (user_id) DO UPDATE SET' : 'ON DUPLICATE KEY UPDATE'
+  const trigger = (event: string): string =>
+    `CREATE TRIGGER t_${event} BEFORE ${event} ON t FOR EACH ROW ${isPostgres ? 'EXECUTE FUNCTION set_v()' : 'SET NEW.v = NEW.n % 10'}`
+  const [first, second] = isPostgres ? ['$1', '$2'] : ['?', '?']
+  return {
+    ...upserts(isPostgres),
     'defaults, subqueries and parameters': [
       create('v int DEFAULT 7 UNIQUE, n int'),
       'INSERT INTO t (user_id) VALUES (1)',
