@@ -19,7 +19,8 @@ export interface IsolationSource {
 }
 
 const levelPattern = /read[\s_-]+(?:un)?committed|repeatable[\s_-]+read|serializable/i
-const mentionsLevel = (text: string): boolean => /isolation/i.test(text)
+const commentPattern = /\/\*[^!].*?\*\/|(?:--|#)[^\n]*/gs
+export const mentionsLevel = (text: string): boolean => /isolation/i.test(text)
 const levelSql = {
   // Unlike a SELECT, SHOW takes no snapshot.
   postgres: 'SHOW transaction_isolation',
@@ -59,9 +60,10 @@ export async function guessIsolationLevel(source: IsolationSource): Promise<Isol
 function findKnownLevel(source: IsolationSource): IsolationLevel | undefined {
   const { links, beginTexts, settingTexts } = source
   if (settingTexts.some(mentionsLevel)) return undefined
-  const explicitText = beginTexts.findLast(mentionsLevel)
-  if (explicitText !== undefined)
-    return parseLevel(explicitText.replaceAll(/\/\*[^!].*?\*\//gs, ' '))
+  const explicitText = beginTexts
+    .map((text) => text.replaceAll(commentPattern, ' '))
+    .findLast(mentionsLevel)
+  if (explicitText !== undefined) return parseLevel(explicitText)
   const cached = sessionLevels.get(links)
   return cached?.version === links.settingVersion ? cached.level : undefined
 }

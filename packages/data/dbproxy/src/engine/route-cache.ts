@@ -30,6 +30,11 @@ export interface Access {
   readonly reads?: 'rows' | 'locked rows' | 'written rows' | 'no rows' | 'no snapshot' | undefined
 }
 
+/** On MySQL, only a statement that uses a table begins a transaction. */
+export function mayUseTable({ isWrite, hasNoEffects, reads }: Access): boolean {
+  return isWrite || (reads === 'no rows' ? hasNoEffects !== true : reads !== 'no snapshot')
+}
+
 export interface Traits extends Access {
   /** The statement uses a table whose rule has `from`. */
   readonly isMoving: boolean

@@ -163,7 +163,7 @@ async function runChange(
   const { engine } = session
   const { shards, isTemporary } = change
   if (engine.dialect.name === 'mysql' && !isTemporary) await session.end(true)
-  const { transaction } = session
+  const transaction = isTemporary ? session.ensureTransaction() : session.transaction
   const isAtomic =
     transaction !== undefined || (change.isAtomic && engine.tx !== undefined && shards.length > 1)
   // Connect to all shards first, so that an outage is detected before any shard has changed.

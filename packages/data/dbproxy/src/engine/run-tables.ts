@@ -203,7 +203,7 @@ export async function showTables(
   shard: number,
   call: AnyCall,
 ): Promise<AnyOutcome | undefined> {
-  const { engine, links, usesOtherDatabase } = session
+  const { engine, usesOtherDatabase } = session
   const [, head, rest] =
     /^\s*(show\s+(?:full\s+)?tables|show\s+table\s+status)\b(.*?)[\s;]*$/s.exec(
       engine.dialect.name === 'mysql' ? codeOfChange(call.text) : '',
@@ -212,14 +212,14 @@ export async function showTables(
   const isPlain = rest === '' && head.endsWith('tables') && !usesOtherDatabase
   const missingTables = isPlain ? findTablesNotOnFirstShard(engine.rules.to) : []
   const shape = { form: call.form, hiddenCount: 0 }
-  const firstLink = (session.lastLink = await links.primary(shard))
+  const firstLink = (session.lastLink = await session.acquire(shard, utilityTraits))
   const { reader: firstReader, rows } = await readWithoutOwnTables(firstLink, call)
   for (const { name, shards } of missingTables) {
     // A move leaves a copy of the table on the first shard, so the table may already be listed.
     if ((await runQuery(firstLink, engine.dialect.existsSql(name.toLowerCase()))).length > 0)
       continue
     const text = `${head} LIKE '${name.replaceAll("'", "''").replaceAll(/[_%]/g, '\\$&')}'`
-    const { link } = await links.primary(shards[0]!)
+    const { link } = await session.acquire(shards[0]!, utilityTraits)
     rows.push(...(await readAll(await link.open({ text, values: [] }, shape), Infinity)))
   }
   return {

@@ -10,6 +10,7 @@ import { checkStatementLimits, explainStackOverflow } from '../core/statement-li
 import { dbproxyError, refuse, rolledBack } from '../errors.ts'
 import type { ParseResult } from './dialect.ts'
 import type { EngineContext } from './engine-context.ts'
+import { mentionsLevel } from './isolation.ts'
 import { acceptsForwarded, runQuery, endsTransaction, Links, type HeldLink } from './links.ts'
 import type { Finding } from './options.ts'
 import type { Side } from './components.ts'
@@ -18,7 +19,7 @@ import { completedReader } from './read-shards.ts'
 import { releaseLocks } from './release-locks.ts'
 import { noRowLimitSql, readRowLimit, rowLimitSql, setRowLimit } from './row-limit.ts'
 import { runSettingOnLink, readsSystemVariable } from './run-setting.ts'
-import type { Access, CachedRoute, Traits } from './route-cache.ts'
+import { mayUseTable, type Access, type CachedRoute, type Traits } from './route-cache.ts'
 import type { AnyOutcome, SessionControl } from './session-context.ts'
 import { findSharded, runStatement, shardToDescribe } from './statements.ts'
 import { ObservedStatement } from './statistics.ts'
@@ -335,7 +336,8 @@ class SessionState implements SessionControl {
       const mayUseReplica = isPlainRead && this.links.primaries[shard]?.isIrreplaceable !== true
       const heldLink = await (mayUseReplica ? this.links.reader(shard) : this.links.primary(shard))
       // A single statement is a transaction too, so a pending SET TRANSACTION applies to it.
-      for (const sql of this.#nextTransactionSettings.splice(0)) await runQuery(heldLink, sql)
+      if (mayUseTable(access))
+        for (const sql of this.#nextTransactionSettings.splice(0)) await runQuery(heldLink, sql)
       return heldLink
     }
     await this.admit([shard], access)
@@ -470,25 +472,42 @@ class SessionState implements SessionControl {
     })
     if (isMysql && this.transaction === undefined) await this.#endProcedureTransaction(action)
     if (action === 'commit' || action === 'rollback') {
-      const { begin, isFailed } = this.transaction ?? {}
-      const commits = action === 'commit' && (isMysql || isFailed !== true)
-      await this.end(commits, !isChained)
-      if (isChained && begin !== undefined) this.begin(begin)
+      const commits = action === 'commit' && (isMysql || this.transaction?.isFailed !== true)
+      await this.#endByClient(commits, isChained)
       return outcomeOf(commits ? 'COMMIT' : 'ROLLBACK')
     }
     if (action !== 'back') this.checkUsable()
     if (action === 'begin') {
-      if (isMysql) await this.end(true)
-      const transaction = this.transaction ?? this.begin({ text, isReadOnly })
-      if (transaction.isImplicit) transaction.begin = { text }
-      transaction.isImplicit = false
-      if (isMysql && asksForSnapshot(transaction.begin)) await transaction.snapshot.takeNow(text)
+      await this.#beginByClient(text, isReadOnly)
       return outcomeOf(/^\s*START/i.test(text) ? 'START TRANSACTION' : 'BEGIN')
     }
     const transaction = this.ensureTransaction()
     if (transaction === undefined) return { kind: 'pass', link: (await this.links.primary(0)).link }
     await transaction.savepoint(control, text)
     return outcomeOf(commands[action])
+  }
+
+  async #beginByClient(text: string, isReadOnly: boolean): Promise<void> {
+    const isMysql = this.engine.dialect.name === 'mysql'
+    if (isMysql) await this.end(true)
+    const open = this.transaction
+    // Within a transaction, PostgreSQL's BEGIN acts as SET TRANSACTION.
+    const hasBegun = open !== undefined && (!open.isImplicit || open.members.length > 0)
+    if (hasBegun && /ISOLATION|READ|DEFERRABLE/i.test(text))
+      await open.set({ text, values: [], setsMode: true })
+    const transaction = open ?? this.begin({ text, isReadOnly })
+    if (transaction.isImplicit) transaction.begin = { text }
+    transaction.isImplicit = false
+    if (isMysql && asksForSnapshot(transaction.begin)) await transaction.snapshot.takeNow(text)
+  }
+
+  async #endByClient(commits: boolean, isChained: boolean): Promise<void> {
+    const { begin, modeSteps = [] } = this.transaction ?? {}
+    await this.end(commits, !isChained)
+    if (!isChained) this.#nextTransactionSettings = []
+    if (!isChained || begin === undefined) return
+    const next = this.begin(begin)
+    for (const step of modeSteps) await next.set(step)
   }
 
   /**
@@ -516,6 +535,7 @@ class SessionState implements SessionControl {
   ): Promise<AnyOutcome> {
     const { text } = call
     const { scope, name, isAutocommit = this.isAutocommit } = setting
+    if (scope === 'next' || mentionsLevel(text)) await this.#prepareModeChange()
     if (scope === 'next' && this.transaction === undefined) {
       this.#nextTransactionSettings = [
         ...this.#nextTransactionSettings.filter((other) => other !== text).slice(-8),
@@ -536,13 +556,32 @@ class SessionState implements SessionControl {
     const reader = await runSettingOnLink(this, heldLink, call, usesRowLimit)
     const step = (await resolve?.(heldLink)) ?? { text, values: call.values }
     await this.#replay(
-      outlivesTransaction ? { ...step, sessionSetting: { ...step, name, readsVariables } } : step,
+      outlivesTransaction
+        ? { ...step, sessionSetting: { ...step, name, readsVariables } }
+        : { ...step, setsMode: /^transaction(?! snapshot)/.test(name) },
       heldLink,
     )
     if (usesRowLimit) await this.#storeRowLimit(heldLink)
     this.isAutocommit = isAutocommit
     this.#mode = undefined
     return { kind: 'read', reader }
+  }
+
+  /** MySQL: a new isolation level applies from the next transaction, on all shards alike. */
+  async #prepareModeChange(): Promise<void> {
+    const { transaction } = this
+    if (transaction === undefined || this.engine.dialect.name !== 'mysql') return
+    const { begin, snapshot, isImplicit, hasSavepoint, joined } = transaction
+    const { before = [] } = begin
+    const isEmpty = !snapshot.isUsed && transaction.writerCount === 0
+    if (isImplicit && isEmpty && !hasSavepoint && joined === undefined) {
+      // Without autocommit, one database would not have begun the transaction yet.
+      await this.end(false)
+      this.#nextTransactionSettings = [...before]
+    } else if (!before.some(mentionsLevel)) {
+      const sql = `SET TRANSACTION ISOLATION LEVEL ${await snapshot.readLevel()}`
+      transaction.begin = { ...begin, before: [...before, sql] }
+    }
   }
 
   async #linkToSet(shard: number, outlivesTransaction: boolean): Promise<HeldLink> {

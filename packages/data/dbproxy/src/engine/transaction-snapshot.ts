@@ -20,7 +20,7 @@ import {
   type IsolationSource,
 } from './isolation.ts'
 import { runQuery, settleAll, type HeldLink, type Links } from './links.ts'
-import type { Access } from './route-cache.ts'
+import { mayUseTable, type Access } from './route-cache.ts'
 
 /** The members of `Transaction` that its snapshot uses. */
 interface Owner {
@@ -56,8 +56,10 @@ export class TransactionSnapshot {
   #readShards: ReadonlySet<number> = new Set()
   /** The shards that have taken their snapshots together. */
   #alignedShards: ReadonlySet<number> = new Set()
-  /** MySQL: how far the transaction had come at each savepoint. */
-  readonly #savepoints = new Map<string, 'unused' | 'used' | 'read'>()
+  /** MySQL: the savepoints from before the first use of a table. */
+  readonly #earlySavepoints = new Set<string>()
+  /** MySQL: the local transactions that {@link enlist} has run in. */
+  readonly #enlisted = new Set<object>()
   #isUsed = false
 
   constructor(engine: EngineContext, links: Links, owner: Owner) {
@@ -75,7 +77,7 @@ export class TransactionSnapshot {
 
   /** Whether a statement may run on the shard without {@link admit}. */
   covers(shard: number, access: Access): boolean {
-    if (!this.#takesSnapshot(access)) return this.#isUsed
+    if (!this.#takesSnapshot(access)) return this.#isUsed || !mayUseTable(access)
     if (this.#firstText === undefined) return false
     return this.#readShards.has(shard) || !this.#readsRows(access)
   }
@@ -85,15 +87,14 @@ export class TransactionSnapshot {
    * @throws SETTEE_DBPROXY_REFUSED, SETTEE_DBPROXY_ROLLED_BACK, SETTEE_DBPROXY_UNAVAILABLE.
    */
   async admit(shards: readonly number[], access: Access, text: string): Promise<void> {
-    this.#isUsed = true
+    this.#isUsed ||= mayUseTable(access)
     if (!this.#takesSnapshot(access)) return
     const readShards = this.#readShards.union(new Set(this.#readsRows(access) ? shards : []))
     const isCrossing = readShards.size > Math.max(this.#readShards.size, 1)
     const isFirst = this.#firstText === undefined
     if (!isFirst && !isCrossing) return void (this.#readShards = readShards)
     const source = this.#sourceOn(shards[0]!)
-    if (isCrossing) this.#level ??= await readIsolationLevel(source)
-    if (isCrossing && this.#level === 'serializable' && !this.#isMysql)
+    if (isCrossing && (await this.readLevel(source)) === 'serializable' && !this.#isMysql)
       throw this.#serializableError(readShards)
     this.#firstText ??= text
     if (this.isPerShard(text)) {
@@ -129,19 +130,40 @@ export class TransactionSnapshot {
     return isPerShard || asksPerShard(text) || asksPerShard(this.#owner.begin.text ?? '')
   }
 
-  noteSavepoint(name: string): void {
-    if (!this.#isMysql) return
-    const progress = this.#isUsed ? 'used' : 'unused'
-    this.#savepoints.set(name, this.#firstText === undefined ? progress : 'read')
+  /** Whether a statement may have used a table. */
+  get isUsed(): boolean {
+    return this.#isUsed
   }
 
-  /** MySQL ends the snapshot of a shard that had used no table before the savepoint. */
+  async readLevel(source: IsolationSource = this.#sourceOn(0)): Promise<IsolationLevel> {
+    return (this.#level ??= await readIsolationLevel(source))
+  }
+
+  /**
+   * MySQL's rollback to a savepoint ends the snapshot if no table was used before that savepoint.
+   * @returns whether each shard needs {@link enlist} before it sets this savepoint.
+   */
+  async noteSavepoint(name: string): Promise<boolean> {
+    if (!this.#isMysql) return false
+    if (this.#isUsed) this.#earlySavepoints.delete(name)
+    else this.#earlySavepoints.add(name)
+    if (!this.#isUsed || this.#engine.shards.length === 1 || this.#engine.tx === undefined)
+      return false
+    return (await this.readLevel()) === 'repeatable read'
+  }
+
+  /** MySQL: uses a table on the shard, without taking a snapshot. */
+  async enlist(heldLink: HeldLink): Promise<void> {
+    if (this.#enlisted.has(heldLink.localTransaction!)) return
+    await runQuery(heldLink, await this.#snapshotSql(heldLink, 0))
+    this.#enlisted.add(heldLink.localTransaction!)
+  }
+
   noteRollbackTo(name: string): void {
-    const progress = this.#savepoints.get(name)
-    if (progress === undefined || this.#firstText === undefined) return
-    if (progress !== 'read') this.#alignedShards = new Set()
-    this.#readShards = this.#readShards.intersection(this.#alignedShards)
-    if (progress !== 'unused') return
+    if (!this.#earlySavepoints.has(name)) return
+    this.#readShards = this.#alignedShards = new Set()
+    this.#enlisted.clear()
+    this.#isUsed = false
     this.#firstText = undefined
     this.#sinceMs = performance.now()
   }
@@ -278,10 +300,10 @@ export class TransactionSnapshot {
   }
 
   /** In an XA transaction of MySQL, only the read of a table takes a snapshot. */
-  async #snapshotSql({ server }: HeldLink): Promise<string> {
+  async #snapshotSql({ server }: HeldLink, rowCount = 1): Promise<string> {
     if (!this.#isMysql) return 'SELECT 1'
     // The function keeps the result out of MariaDB's query cache.
-    return `SELECT CONNECTION_ID() FROM ${await openOwnTable('mysql', server, barrierTable)} LIMIT 1`
+    return `SELECT CONNECTION_ID() FROM ${await openOwnTable('mysql', server, barrierTable)} LIMIT ${rowCount}`
   }
 
   #serializableError(shards: ReadonlySet<number>): Error {

@@ -31,6 +31,10 @@ export interface BeginOptions {
 /** A statement that a shard must replay when it joins the transaction later. */
 export type ReplayStep = Statement & {
   readonly savepoint?: string
+  /** MySQL: a rollback to the savepoint must keep the snapshot. */
+  readonly keepsSnapshot?: boolean
+  /** PostgreSQL: the step sets a mode of the transaction, such as its isolation level. */
+  readonly setsMode?: boolean
   readonly sessionSetting?: ReplayedSetting
 }
 
@@ -103,6 +107,11 @@ export class Transaction {
 
   get settingTexts(): readonly string[] {
     return this.#steps.flatMap(({ text, savepoint }) => (savepoint === undefined ? text : []))
+  }
+
+  /** The steps that AND CHAIN passes on to the next transaction. */
+  get modeSteps(): readonly ReplayStep[] {
+    return this.#steps.filter(({ setsMode }) => setsMode === true)
   }
 
   get writerCount(): number {
@@ -211,7 +220,8 @@ export class Transaction {
     if (this.members.push(heldLink) === 2) this.#engine.deadlocks.watch(this.#links, this.members)
     try {
       await this.#attachAt(heldLink)
-      for (const { text: sql, values, sessionSetting } of this.#steps) {
+      for (const { text: sql, values, sessionSetting, keepsSnapshot } of this.#steps) {
+        if (keepsSnapshot === true) await this.snapshot.enlist(heldLink)
         heldLink.isDirty ||= sessionSetting !== undefined
         await runQuery(heldLink, sql, values)
       }
@@ -247,8 +257,11 @@ export class Transaction {
   }
 
   async savepoint({ action, savepoint }: Control, text: string): Promise<void> {
-    if (action === 'savepoint') this.snapshot.noteSavepoint(savepoint!)
-    if (action === 'savepoint') return this.set({ text, values: [], savepoint: savepoint! })
+    if (action === 'savepoint') {
+      const keepsSnapshot = await this.snapshot.noteSavepoint(savepoint!)
+      if (keepsSnapshot) await settleAll(this.members.map((one) => this.snapshot.enlist(one)))
+      return this.set({ text, values: [], savepoint: savepoint!, keepsSnapshot })
+    }
     const at = this.#steps.findLastIndex((step) => step.savepoint === savepoint)
     // Lets the server report that the savepoint does not exist.
     if (at < 0 && this.members.length === 0) await this.join(0, false)

@@ -4,6 +4,7 @@ import { after, afterEach, before, suite, test } from 'node:test'
 import { at as atMysql, mysqlUndoLogDdl } from '@settee/at/mysql'
 import { at as atPostgres, postgresUndoLogDdl } from '@settee/at/postgres'
 import { freePort } from '@settee/databases/free-port'
+import { mysqlFlavour } from '@settee/databases/mysql-flavour'
 import { until } from '@settee/test-support/until'
 import { createTx, type Tx } from '@settee/tx'
 import { xa as xaMysql } from '@settee/xa/mysql'
@@ -28,6 +29,8 @@ const sum = 'SELECT sum(money) FROM account'
 const moneyOf = (id: number): string => `SELECT money FROM account WHERE id = ${id}`
 const add = (id: number, amount: number): string =>
   `UPDATE account SET money = money + ${amount} WHERE id = ${id}`
+const setNext = (level: string): string => `SET TRANSACTION ISOLATION LEVEL ${level}`
+const setSession = (level: string): string => `SET SESSION TRANSACTION ISOLATION LEVEL ${level}`
 const transfer = ['BEGIN', add(1, -5), add(101, 5)]
 
 /** Each gives the total of 100 in the first column of its rows. */
@@ -129,6 +132,8 @@ export function testSnapshots(dialect: DialectName): void {
     for (const route of ['proxy', 'pool'] as const) {
       testHalfCommit(route)
       testRepeatableRead(route)
+      testSavepoints(route)
+      if (kind === 'mysql') testLevelChanges(route)
     }
     testReadCommitted()
     testRewrite()
@@ -177,12 +182,23 @@ function testRepeatableRead(route: Route): void {
       ],
       [...begin('REPEATABLE READ'), "SELECT set_config('app.user', 'ada', true)"],
       ['SET default_transaction_isolation = "repeatable read"', 'BEGIN'],
+      ['BEGIN', 'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ', 'COMMIT AND CHAIN'],
+      ['BEGIN', ...begin('REPEATABLE READ')],
+      ['BEGIN -- not read committed\nISOLATION LEVEL REPEATABLE READ'],
     ],
     mysql: [
       ['BEGIN'],
       ['BEGIN', add(201, 0), 'SAVEPOINT one'],
       ['BEGIN', 'SAVEPOINT one', moneyOf(101), 'ROLLBACK TO SAVEPOINT one'],
       ['SET autocommit = 0'],
+      ['SET autocommit = 0', 'SHOW TABLES'],
+      // MySQL has no temporary tables in an XA transaction.
+      ...(mysqlFlavour() === 'mariadb'
+        ? [['SET autocommit = 0', 'CREATE TEMPORARY TABLE scratch (id int)']]
+        : []),
+      ['BEGIN', add(201, 0), setSession('READ COMMITTED')],
+      [setSession('READ COMMITTED'), setNext('REPEATABLE READ'), 'SELECT @@autocommit', 'BEGIN'],
+      [setNext('READ COMMITTED'), 'COMMIT', 'BEGIN'],
       ['START TRANSACTION READ ONLY, WITH CONSISTENT SNAPSHOT'],
     ],
   }
@@ -195,6 +211,48 @@ function testRepeatableRead(route: Route): void {
       assert.equal(await run(reader, sum), 100)
       await run(reader, 'COMMIT')
       assert.equal(await run(reader, moneyOf(1)), first - 5)
+      await run(reader, 'ROLLBACK')
+    })
+  }
+}
+
+function testSavepoints(route: Route): void {
+  const back = 'ROLLBACK TO SAVEPOINT one'
+  const forms = [
+    [add(201, 0), 'SAVEPOINT one', moneyOf(1), back],
+    [add(201, 0), 'SAVEPOINT one', sum, back],
+    [moneyOf(1), 'SAVEPOINT one', moneyOf(101), back],
+  ]
+  for (const texts of forms) {
+    test(`${route}: the snapshot outlasts ${texts.join('; ')}`, async () => {
+      const [reader, writer] = [await connect(route), await connect(route)]
+      const first = await run(writer, moneyOf(1))
+      await run(reader, ...begin('REPEATABLE READ'), ...texts)
+      await run(writer, ...transfer, 'COMMIT')
+      assert.equal(await run(reader, moneyOf(101)), 100 - first)
+      assert.equal(await run(reader, moneyOf(1)), first)
+      await run(reader, 'ROLLBACK')
+    })
+  }
+}
+
+function testLevelChanges(route: Route): void {
+  const forms = [
+    ['SET autocommit = 0', 'SELECT @@sql_auto_is_null', setSession('READ COMMITTED')],
+    ['SET autocommit = 0', 'SHOW VARIABLES', setNext('READ COMMITTED')],
+    [setNext('READ COMMITTED'), 'SELECT 1', 'BEGIN'],
+    [setSession('READ COMMITTED'), 'BEGIN', add(201, 0), setSession('REPEATABLE READ')],
+    ['BEGIN', add(201, 0), 'SAVEPOINT one'],
+  ]
+  for (const texts of forms) {
+    const hasSnapshot = !texts.some((text) => text.includes('READ COMMITTED'))
+    test(`${route}: a later transfer is seen after ${texts.join('; ')}`, async () => {
+      const [reader, writer] = [await connect(route), await connect(route)]
+      const first = await run(writer, moneyOf(1))
+      await run(reader, ...texts, ...(hasSnapshot ? [] : [moneyOf(1), moneyOf(101)]))
+      await run(writer, ...transfer, 'COMMIT')
+      assert.equal(await run(reader, moneyOf(1)), first - 5)
+      assert.equal(await run(reader, moneyOf(101)), 105 - first)
       await run(reader, 'ROLLBACK')
     })
   }
@@ -264,6 +322,17 @@ function testOneShard(): void {
     await run(writer, ...transfer, 'COMMIT')
     assert.equal(first + (await run(client, moneyOf(101))), 100)
     await run(client, 'COMMIT')
+  })
+
+  test('a rollback to a savepoint does not hide that a transaction has read another shard', async () => {
+    const [client, writer] = [await connect('proxy'), await connect('proxy')]
+    const start = [...begin('REPEATABLE READ'), 'SELECT money AS saved FROM account WHERE id = 1']
+    for (let round = 0; round < 20; round++) await run(client, ...start, 'COMMIT')
+    await run(client, ...start, 'SAVEPOINT one', 'ROLLBACK TO SAVEPOINT one')
+    await run(writer, ...transfer, 'COMMIT')
+    const { error } = await client.runQuery(moneyOf(101))
+    assert.equal(error, kind === 'postgres' ? '40001' : 'ER_LOCK_DEADLOCK')
+    await run(client, 'ROLLBACK')
   })
 }
 
