@@ -108,7 +108,8 @@ function testCosts(): void {
     // The first run opens connections, and another may coincide with a refresh of the catalog.
     for (let count = 0; count < 4; count++) {
       await runAll(readWrite)
-      runs.push(proxy.sent.splice(0))
+      // The process also polls its state table, on a connection of its own.
+      runs.push(proxy.sent.splice(0).filter((text) => !text.includes('settee_shard_state')))
     }
     const [writes] = runs.toSorted((one, other) => one.length - other.length)
     t.diagnostic(`${writes!.join('').length} bytes`)
