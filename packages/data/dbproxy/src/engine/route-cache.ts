@@ -24,10 +24,14 @@ export interface Access {
   readonly hasNoEffects?: boolean
   /**
    * What a statement of the client reads. `no snapshot` is for statements such as SHOW and LOCK
-   * TABLE, for which PostgreSQL takes none. `written rows` is for a write whose rows the engine reads
-   * back. Undefined for other writes, and for the engine's own queries.
+   * TABLE, for which PostgreSQL takes none. Undefined for writes, and for the engine's own queries.
    */
-  readonly reads?: 'rows' | 'locked rows' | 'written rows' | 'no rows' | 'no snapshot' | undefined
+  readonly reads?: 'rows' | 'locked rows' | 'no rows' | 'no snapshot' | undefined
+  /**
+   * MySQL: whether a statement other than a plain read takes the snapshot of its transaction, by a
+   * subquery, in a routine, or because the engine reads its rows back.
+   */
+  readonly takesSnapshot?: 'surely' | 'perhaps' | undefined
 }
 
 /** On MySQL, only a statement that uses a table begins a transaction. */

@@ -146,7 +146,7 @@ export async function write(
     const isMysql = engine.dialect.name === 'mysql'
     const onUndoFailed =
       isMysql && !ownsTransaction ? () => void (transaction!.isFailed = true) : undefined
-    const access: Access = verify ? { ...writeTraits, reads: 'written rows' } : writeTraits
+    const access: Access = verify ? { ...writeTraits, takesSnapshot: 'surely' } : writeTraits
     const writtenLinks: HeldLink[] = []
     const acquire = async (shard: number): Promise<HeldLink> => {
       writtenLinks.push((session.lastLink = await session.acquire(shard, access)))

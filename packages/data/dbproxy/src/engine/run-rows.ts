@@ -9,7 +9,7 @@ import type { Execution } from '../core/execution.ts'
 import { isPure } from '../core/fast-path-support.ts'
 import type { Table } from '../core/layout.ts'
 import type { ReadOperand } from '../core/narrow.ts'
-import type { Outline } from '../core/outline.ts'
+import type { Outline, Source } from '../core/outline.ts'
 import { checkViewsAndRoutines, isOnFirstShardOnly } from '../core/plan-schema.ts'
 import { planStatement, type Plan } from '../core/plan.ts'
 import { anyShard, findShard, routeStatement } from '../core/routing.ts'
@@ -216,10 +216,11 @@ async function loadContext(
 }
 
 function traitsOf(
-  { body, calls, tables }: Outline,
+  outline: Outline,
   context: Context,
   isStateful: boolean,
 ): Omit<Traits, 'isMoving' | 'usesTime'> {
+  const { body, calls, tables } = outline
   const isWrite =
     body.kind !== 'select' || calls.some(({ name }) => context.definitions.volatile.has(name))
   const mayAutoIncrement =
@@ -235,7 +236,22 @@ function traitsOf(
     calls.every(({ name }) => isPure(context, name) || context.grammar.aggregates.has(name))
   const rows = body.kind === 'select' && body.locks ? 'locked rows' : 'rows'
   const reads = body.kind !== 'select' ? undefined : tables.length === 0 ? 'no rows' : rows
-  return { isWrite, isPlainRead, hasNoEffects, reads, mayAutoIncrement }
+  const takesSnapshot =
+    context.grammar.name === 'mysql' && reads !== 'rows'
+      ? findHiddenRead(outline, context)
+      : undefined
+  return { isWrite, isPlainRead, hasNoEffects, reads, takesSnapshot, mayAutoIncrement }
+}
+
+/** MySQL: a SELECT locks no rows in its subqueries and routines. A write does. */
+function findHiddenRead({ body, calls }: Outline, context: Context): Traits['takesSnapshot'] {
+  if (body.kind !== 'select') return undefined
+  const hasQuery = (source: Source): boolean =>
+    'left' in source ? [source.left, source.right].some(hasQuery) : source.kind !== 'table'
+  const { subqueries, with: withTables, from } = body.query
+  if (body.locks && (subqueries.length + withTables.length > 0 || from.some(hasQuery)))
+    return 'surely'
+  return calls.some(({ name }) => context.definitions.sources.has(name)) ? 'perhaps' : undefined
 }
 
 /** Runs a statement that uses variables, sequences, session locks or the last insert id. */

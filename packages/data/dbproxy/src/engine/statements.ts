@@ -255,7 +255,9 @@ async function runUnanalyzed(
   }
   if (!isOutsideRules) await checkLogic(session, call.text, undefined, session.contextOf('to'))
   if (isMysql && /^\s*LOCK\s/i.test(call.text)) await session.end(true)
-  const outcome = await forward(session, 0, { ...writeTraits, mayAutoIncrement: isMysql }, call)
+  const takesSnapshot = /\bCALL\b/i.test(call.text) ? 'perhaps' : undefined
+  const traits = { ...writeTraits, mayAutoIncrement: isMysql, takesSnapshot } as const
+  const outcome = await forward(session, 0, traits, call)
   // The statement may leave any state in its connection.
   if (session.lastLink !== undefined) session.lastLink.isDirty = true
   session.hasOwnVariables ||= isMysql && /@\w|^\s*CALL\b/i.test(call.text)

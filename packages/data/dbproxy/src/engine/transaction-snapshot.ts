@@ -103,10 +103,10 @@ export class TransactionSnapshot {
       return
     }
     if (isCrossing && this.#level === 'repeatable read') {
-      this.#earlyRuns().count = earlyRuns.afterNeed
+      this.#earlyRuns(0).count = earlyRuns.afterNeed
       if (isFirst) await this.#takeTogether(shards, true)
       if (!readShards.isSubsetOf(this.#alignedShards)) await this.#takeLate(readShards)
-    } else if (isFirst && !isCrossing && (await this.#shouldTakeEarly(source))) {
+    } else if (isFirst && !isCrossing && (await this.#shouldTakeEarly(source, access))) {
       await this.#takeTogether(shards, false)
     }
     this.#readShards = readShards
@@ -168,15 +168,15 @@ export class TransactionSnapshot {
     this.#sinceMs = performance.now()
   }
 
-  #takesSnapshot({ isWrite, reads }: Access): boolean {
+  #takesSnapshot({ isWrite, reads, takesSnapshot }: Access): boolean {
     if (reads === 'no snapshot' || this.#engine.shards.length === 1) return false
-    if (!this.#isMysql || reads === 'rows' || reads === 'written rows') return true
+    if (!this.#isMysql || reads === 'rows' || takesSnapshot !== undefined) return true
     return reads === undefined && !isWrite
   }
 
   /** Whether the client's statement depends on the shard's snapshot. */
   #readsRows({ isWrite, reads }: Access): boolean {
-    if (reads === undefined || reads === 'written rows') return isWrite && !this.#isMysql
+    if (reads === undefined) return isWrite && !this.#isMysql
     return reads === 'rows' || reads === 'locked rows'
   }
 
@@ -199,22 +199,23 @@ export class TransactionSnapshot {
     )
   }
 
-  #earlyRuns(): { count: number } {
+  #earlyRuns(initialCount: number): { count: number } {
     const cache = earlyRunsByEngine.getOrInsertComputed(this.#engine, () =>
       createParseCache({ maxBytes: 2 ** 22 }),
     )
     const text = this.#firstText!
     const shape = (liftLiterals(text, this.#engine.dialect.name)?.shape ?? text).slice(0, 1000)
-    const runs = cache.get(shape) ?? { count: earlyRuns.atFirst }
+    const runs = cache.get(shape) ?? { count: initialCount }
     if (cache.get(shape) === undefined) cache.set(shape, runs, 100 + 2 * shape.length)
     return runs
   }
 
-  async #shouldTakeEarly(source: IsolationSource): Promise<boolean> {
+  async #shouldTakeEarly(source: IsolationSource, access: Access): Promise<boolean> {
     if (!this.#engine.pauses.isAvailable) return false
     if ((await guessIsolationLevel(source)) !== 'repeatable read') return false
     if (!this.#isForReading) {
-      const runs = this.#earlyRuns()
+      // A routine may wait for a lock first, and must then not read from an older snapshot.
+      const runs = this.#earlyRuns(access.takesSnapshot === 'perhaps' ? 0 : earlyRuns.atFirst)
       if (runs.count === 0) return false
       runs.count--
     }

@@ -136,6 +136,7 @@ export function testSnapshots(dialect: DialectName): void {
       if (kind === 'mysql') testLevelChanges(route)
     }
     testReadCommitted()
+    if (kind === 'mysql') testHiddenReads()
     testRewrite()
     testOneShard()
     testSerializable()
@@ -279,6 +280,37 @@ function testReadCommitted(): void {
       100 - (await run(writer, moneyOf(101))),
     )
   })
+}
+
+/** MySQL: these statements take the first shard's snapshot, although they are no plain reads. */
+function testHiddenReads(): void {
+  const statements = {
+    'a subquery of a locking read': `SELECT (${moneyOf(1)}) FROM fees FOR UPDATE`,
+    'a function': 'SELECT count_fees()',
+    'a procedure': 'CALL read_fees()',
+  }
+  before(async () => {
+    await run(
+      await connect('proxy'),
+      'INSERT INTO fees VALUES (0)',
+      'CREATE FUNCTION count_fees() RETURNS int READS SQL DATA RETURN (SELECT count(*) FROM fees)',
+      'CREATE PROCEDURE read_fees() SELECT count(*) INTO @count FROM fees',
+    )
+  })
+  for (const [name, text] of Object.entries(statements)) {
+    test(`after ${name}, a sum sees no half transfer, and fails at most once`, async () => {
+      const [reader, writer] = [await connect('proxy'), await connect('proxy')]
+      const results = []
+      for (let round = 0; round < 2; round++) {
+        await run(reader, 'BEGIN', text)
+        await run(writer, ...transfer, 'COMMIT')
+        const { error, rows } = await reader.runQuery(sum)
+        results.push(error ?? Number(rows![0]![0]))
+        await run(reader, 'ROLLBACK')
+      }
+      assert.deepEqual(results, [name.includes('subquery') ? 100 : 'ER_LOCK_DEADLOCK', 100])
+    })
+  }
 }
 
 function testRewrite(): void {
