@@ -56,7 +56,7 @@ job_histories() {
   set_up
   for database in postgres mysql mariadb; do
     run "histories on $database from seed $seed" \
-      npx node --conditions=@settee/source "$main" "$database" "$seed-$((seed + 499))" &
+      npm exec -- node --conditions=@settee/source "$main" "$database" "$seed-$((seed + 499))" &
   done
   wait
 }
