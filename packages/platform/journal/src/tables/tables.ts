@@ -216,6 +216,9 @@ export class Tables {
     const probe = (query: Query) => query(`SELECT 1 FROM ${name} WHERE 1 = 0`)
     const create = async (query: Query): Promise<void> => {
       for (const statement of statements) await query(statement)
+      // A stop before the next step must not leave the new table open. That step reports a problem.
+      if (this.dialect === 'postgres')
+        await closeTables([name], async (text) => (await query(text)).rows)
     }
     for (let attempt = 1; ; attempt++) {
       try {
