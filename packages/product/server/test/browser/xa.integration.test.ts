@@ -23,14 +23,6 @@ test('the second of three branches was rolled back manually', async () => {
   const [pool, admin] = [xa(tx, open()), open()]
   await admin.query(`CREATE TABLE entry (n int); ${postgresBarrierDdl()}`)
   let xid = ''
-  const run = tx.run({ name: 'transfer' }, async () => {
-    xid = currentContext().xid!
-    for (const n of [1, 2, 3]) await pool.query('INSERT INTO entry VALUES ($1)', [n])
-    const { rows } = await admin.query<{ gid: string }>('TABLE pg_prepared_xacts ORDER BY prepared')
-    await admin.query(`ROLLBACK PREPARED '${rows[1]!.gid}'`)
-  })
-  await assert.rejects(run, { code: 'SETTEE_TX_COMMIT_FAILED' })
-
   const browser = stack.adopt(await openTestBrowser(), (one) => one.close())
   async function show(locale: string, ...words: readonly string[]) {
     const page = await browser.openPage({ locale })
@@ -39,13 +31,24 @@ test('the second of three branches was rolled back manually', async () => {
     await keepScreenshot(page, `xa-${locale}`)
     return page
   }
-  await show('zh-CN', '已提交（有凭证）', '已被回滚', '起锁定')
+  const run = tx.run({ name: 'transfer', timeoutMs: 600_000 }, async () => {
+    xid = currentContext().xid!
+    for (const n of [1, 2, 3]) await pool.query('INSERT INTO entry VALUES ($1)', [n])
+    await tx.outside(() => show('zh-CN', '起锁定').then(() => show('en-US', 'Locked since')))
+    const { rows } = await admin.query<{ gid: string }>('TABLE pg_prepared_xacts ORDER BY prepared')
+    await admin.query(`ROLLBACK PREPARED '${rows[1]!.gid}'`)
+  })
+  await assert.rejects(run, { code: 'SETTEE_TX_COMMIT_FAILED' })
+
+  await show('zh-CN', '已提交（有凭证）', '已被回滚')
   const page = await show(
     'en-US',
     'Committed (proof)',
     'it was rolled back, or the database has lost it',
-    'Locked since',
   )
+  // The other branches have committed at the same time.
+  await page.getByText('Committed (proof)').nth(1).waitFor()
+  assert.equal(await page.getByText('Locked since').count(), 0)
   await page.getByRole('button', { name: 'Continue' }).click()
   const dialog = page.getByRole('dialog')
   await dialog.getByLabel('Your name').fill('Ann')

@@ -49,6 +49,7 @@ import { badOption } from '../errors.ts'
 import type { CarriedBranch } from '../protocol/carried.ts'
 import { GlobalStatus } from '../protocol/status.ts'
 import { Begins, type BeginReply, type BeginRequest } from './begins.ts'
+import { ConcurrentCommits } from './concurrent-commits.ts'
 import { limitTable, type CoordinatorShellOptions } from './coordinator-options.ts'
 import { createCoordinatorTime, LeaderTimeEstimate } from './coordinator-time.ts'
 import { DependentCommits } from './dependent-commits.ts'
@@ -89,6 +90,7 @@ export class CoordinatorShell implements Service {
   /** Undefined without a meter, which saves the clock reads. */
   readonly #metrics: StepMetrics | undefined
   readonly #outcomes: BranchOutcome[] = []
+  readonly #concurrentCommits = new ConcurrentCommits((outcome) => this.#onOutcome(outcome))
   readonly #leaderTime: LeaderTimeEstimate
   #ids = new IdSequence(0)
   #idGap: IdGap | undefined
@@ -526,12 +528,13 @@ export class CoordinatorShell implements Service {
     const outcomeWithoutCall = findOutcomeWithoutCall(call)
     if (outcomeWithoutCall !== undefined) return this.#onOutcome(outcomeWithoutCall)
     const startMs = this.#metrics?.start() ?? 0
+    const onOutcome = this.#concurrentCommits.add(call)
     let isDone = false
     const done = (outcome: BranchOutcome): void => {
       if (isDone) return
       isDone = true
       this.#metrics?.attempted(startMs, call, outcome.status)
-      this.#onOutcome(outcome)
+      onOutcome(outcome)
     }
     try {
       this.#options.callBranch(call, done)
