@@ -217,6 +217,14 @@ function testArchive(serverUrl: string): void {
     )
     await shop.stop()
     await assertArchived()
+    const sql = await connect(t, journal.split('?')[0]!)
+    const countRows = async (source: string): Promise<number> => {
+      const schema = isMysql ? '' : `${new URL(journal).pathname.slice(1)}.`
+      const answer = await sql(`SELECT 1 FROM ${schema}${source}`)
+      return (Array.isArray(answer) ? (answer[0] as object[]) : answer.rows).length
+    }
+    // An archive without records is created in the background.
+    await until(() => countRows("settee_archive WHERE archive = 'workflow'"))
 
     await site.backUp()
     await site.restore('folder')
@@ -227,10 +235,7 @@ function testArchive(serverUrl: string): void {
     const copy = `${journal}${isMysql ? '?' : '&'}cluster=copy`
     await site.backUp()
     for (let run = 0; run < 2; run++) await site.restore('', copy)
-    const sql = await connect(t, journal.split('?')[0]!)
-    const table = `${isMysql ? '' : `${new URL(journal).pathname.slice(1)}.`}settee_archive_tx`
-    const answer = await sql(`SELECT ord FROM ${table} WHERE cluster = 'copy'`)
-    assert.equal((Array.isArray(answer) ? (answer[0] as object[]) : answer.rows).length, count)
+    assert.equal(await countRows("settee_archive_tx WHERE cluster = 'copy'"), count)
     await site.start('', { journal: copy })
     await assertArchived()
   })
