@@ -80,20 +80,28 @@ export function locateValues(
   const shardKey = table.key!.toLowerCase()
   // Other types, such as JSON, may be stored as a value that is not equal to the given one.
   const exactColumns = facts.columns.filter((one) => one.storedSql).map(({ name }) => name)
-  const conditionsOf = (row: number): Piece[] => {
+  const columnListsOf = (row: number): string[][] => {
     const knownKeys = facts.uniqueKeys
+      .toSorted((one, other) => Number(other.isPrimary) - Number(one.isPrimary))
       .filter(({ parts }) => parts.every((one) => !one.prefixLength && isKnown(row, one.column)))
       .map(({ parts }) => parts.map(({ column }) => column!))
     // An upsert may have changed a row that has only one of the keys in common with the new row.
     const keys = insert.mayConflict ? knownKeys : knownKeys.slice(0, 1)
     const isExact = insert.mayConflict ? keys.length === facts.uniqueKeys.length : keys.length > 0
     const columns = [shardKey, ...exactColumns.filter((column) => isKnown(row, column))]
-    return [...keys, ...(isExact ? [] : [columns])].map((one) => conditionOf(row, one))
+    return [...keys, ...(isExact ? [] : [columns])]
   }
+  const conditionsOf = (row: number): Piece[] =>
+    columnListsOf(row).map((one) => conditionOf(row, one))
   const partOf = (part: WritePart, updatedRows: readonly Piece[] = []): WritePart => {
     const exact = [...part.rows!.flatMap(conditionsOf), ...updatedRows]
     const wide = [...part.rows!.map((row) => conditionOf(row, [shardKey])), ...exact]
-    const readBack = [exact, wide].map((conditions) => readRowsWhere(check, conditions, execution))
+    const [first = [], ...others] = updatedRows.length > 0 ? [] : part.rows!.flatMap(columnListsOf)
+    const columns = first.filter((column) => others.every((list) => list.includes(column)))
+    const readBack = [
+      readRowsWhere(check, { conditions: exact, columns }, execution),
+      readRowsWhere(check, { conditions: wide, columns: [] }, execution),
+    ]
     return { ...part, readBack }
   }
   const assignsKey = insert.assignments.length > 0 && findUpdatedKeys(insert, table, execution)[0]
@@ -175,7 +183,8 @@ export function locateSelected(
     next(results) {
       const parts = writes.parts.map((part, at) => {
         const rows = new Map(results[at]!.map((row) => [row.join(), locate(locators, row)]))
-        const readBack = [readRowsWhere(check, [...rows.values()], execution)]
+        const where = { conditions: [...rows.values()], columns: locators.map((one) => one.column) }
+        const readBack = [readRowsWhere(check, where, execution)]
         // An upsert counts an updated or replaced row twice.
         const maxCount = results[at]!.length * (check.isCountExact === true ? 1 : 2)
         return { ...part, readBack, maxCount }

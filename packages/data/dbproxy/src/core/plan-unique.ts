@@ -109,16 +109,24 @@ export function anyOf(conditions: readonly Piece[]): Piece {
   return conditions.map((condition, at) => [at === 0 ? '' : ' OR ', condition])
 }
 
-/** MySQL: the queries that read the keys of the rows that satisfy one of the conditions. */
+/**
+ * MySQL: the queries that read the keys of the rows that satisfy one of the conditions. By primary
+ * key they are locking reads, which take no snapshot, and add no lock to rows that the write holds.
+ * @param columns those that each condition compares. Empty if the conditions differ in that.
+ */
 export function readRowsWhere(
-  { keys, target }: KeyCheck,
-  conditions: readonly Piece[],
-  { sql, outline }: Execution,
+  { keys, table, target }: KeyCheck,
+  { conditions, columns }: { conditions: readonly Piece[]; columns: readonly string[] },
+  { sql, outline, context }: Execution,
 ): NonNullable<WritePart['readBack']>[number] {
-  const select = `SELECT ${keyCellsSql('mysql', keys)} FROM ${target} WHERE `
-  return chunksOf(conditions, rowsPerQuery).map((chunk) =>
-    compose(sql, outline, [select, anyOf(chunk)]),
+  const primaryKey = context.factsOf(table)!.uniqueKeys.find(({ isPrimary }) => isPrimary)
+  const locks =
+    primaryKey?.parts.every((one) => !one.prefixLength && columns.includes(one.column!)) === true
+  const select = `SELECT ${keyCellsSql('mysql', keys)} FROM ${target}${locks ? ' FORCE INDEX (PRIMARY)' : ''} WHERE `
+  const queries = chunksOf(conditions, rowsPerQuery).map((chunk) =>
+    compose(sql, outline, [select, anyOf(chunk), locks ? ' LOCK IN SHARE MODE' : '']),
   )
+  return { queries, locks }
 }
 
 export function keyCheckOf(

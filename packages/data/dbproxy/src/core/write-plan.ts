@@ -23,7 +23,7 @@ export interface WritePart {
    * MySQL: the queries for the keys of the written rows. If one list finds too few rows, the next
    * list is tried.
    */
-  readonly readBack?: readonly (readonly Sql[])[]
+  readonly readBack?: readonly { readonly queries: readonly Sql[]; readonly locks: boolean }[]
   /** The keys of the rows before an UPDATE. These values need no claim. */
   readonly oldRows?: LookupResult
 }

@@ -22,7 +22,13 @@ import {
 } from '../core/unique-keys.ts'
 import { chunksOf, type KeyCheck, type WritePart } from '../core/write-plan.ts'
 import { refuse } from '../errors.ts'
-import { findStoredValues, waitForHolders, type KeyScope } from './find-key-values.ts'
+import {
+  findStoredValues,
+  noteWrite,
+  plainRead,
+  waitForHolders,
+  type KeyScope,
+} from './find-key-values.ts'
 import { GlobalIndex, randomId, type Entry } from './global-index.ts'
 import { openOn, readAll, runQuery, settleAll, tooLarge, type HeldLink } from './links.ts'
 import { sweepSometimes } from './maintain-index.ts'
@@ -69,6 +75,7 @@ export async function claimKeys(
   }
   for (const written of writtenParts.filter(({ count }) => count > 0)) {
     const { shard, oldRows = [] } = written.part
+    noteWrite(session, check, shard)
     const describe = (row: Rows[number]): string[] =>
       readKeyValues(check.keys, row).map((value, at) => JSON.stringify([at, value]))
     const oldValues = new Set(oldRows.flatMap(describe))
@@ -120,11 +127,13 @@ async function* readByAddress(
 }
 
 async function* readByValues(
-  { engine }: SessionContext,
+  session: SessionContext,
   check: KeyCheck,
   { part, heldLink, count }: WrittenPart,
 ): AsyncGenerator<Rows> {
-  for (const queries of part.readBack!) {
+  const { engine } = session
+  for (const { queries, locks } of part.readBack!) {
+    if (!locks) await session.admit([part.shard], plainRead)
     let foundCount = 0
     for (const query of queries) {
       const reader = await openOn(heldLink, query, undefined)

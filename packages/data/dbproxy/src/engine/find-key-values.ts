@@ -24,6 +24,18 @@ import type { SessionContext } from './session-context.ts'
 type Rows = readonly (readonly Cell[])[]
 
 const lockingRead = { isWrite: false, isPlainRead: false, reads: 'no snapshot' } as const
+export const plainRead = { isWrite: false, isPlainRead: true } as const
+
+/** The tables and shards on which each transaction has stored values of a key. */
+const writesByTransaction = new WeakMap<object, Set<string>>()
+
+export function noteWrite(
+  { transaction }: SessionContext,
+  { table }: KeyCheck,
+  shard: number,
+): void {
+  writesByTransaction.getOrInsert(transaction!, new Set()).add(`${shard} ${table.name}`)
+}
 
 /** One key that a statement has written. */
 export interface KeyScope {
@@ -144,9 +156,12 @@ async function findInMysql(
   const rows = await readCommitted(session, shard, selectOf(values))
   if (rows !== undefined && member?.hasWritten !== true) return valuesIn(rows)
   const heldLink = await session.acquire(shard, lockingRead)
-  const candidates = rows
-    ? valuesIn([...rows, ...(await runQuery(heldLink, selectOf(values)))])
-    : values
+  // A plain read takes the transaction's snapshot, so it is sent only if it can find something.
+  const writes = writesByTransaction.get(session.transaction!)
+  const readsOwn = rows !== undefined && writes?.has(`${shard} ${check.table.name}`) === true
+  if (readsOwn) await session.admit([shard], plainRead)
+  const ownRows = readsOwn ? await runQuery(heldLink, selectOf(values)) : []
+  const candidates = rows ? valuesIn([...rows, ...ownRows]) : values
   if (candidates.length === 0) return []
   // Only a locking read sees both the latest rows and the transaction's own deletions. It must not
   // come first, because it would wait for a competitor that is waiting for this transaction.
@@ -169,7 +184,7 @@ async function findInPostgres(
     const rows = await readUnlessLocked(scope, shard, `${selectOf()} LIMIT 1`)
     if (rows !== undefined) return valuesIn(rows)
   }
-  const heldLink = await session.acquire(shard, { isWrite: false, isPlainRead: true })
+  const heldLink = await session.acquire(shard, plainRead)
   const visible = valuesIn(await runQuery(heldLink, `${selectOf()} LIMIT 1`))
   if (!hasSnapshot || (visible.length > 0 && heldLink.hasWritten)) return visible
   const [[oldestId, isExclusive] = []] = await runQuery(

@@ -29,7 +29,7 @@ export interface Access {
   readonly reads?: 'rows' | 'locked rows' | 'no rows' | 'no snapshot' | undefined
   /**
    * MySQL: whether a statement other than a plain read takes the snapshot of its transaction, by a
-   * subquery, in a routine, or because the engine reads its rows back.
+   * subquery or in a routine.
    */
   readonly takesSnapshot?: 'surely' | 'perhaps' | undefined
 }

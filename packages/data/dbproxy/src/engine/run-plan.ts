@@ -18,7 +18,7 @@ import { readStream } from './read-shards.ts'
 import { sequenceNameOf } from './sequence-calls.ts'
 import type { AnyCall, AnyOutcome, SessionContext } from './session-context.ts'
 import { readInSnapshot } from './statement-snapshot.ts'
-import type { Access, Traits } from './route-cache.ts'
+import type { Traits } from './route-cache.ts'
 import { writeShards, type WriteContext } from './write-shards.ts'
 
 export interface RunContext {
@@ -146,14 +146,13 @@ export async function write(
     const isMysql = engine.dialect.name === 'mysql'
     const onUndoFailed =
       isMysql && !ownsTransaction ? () => void (transaction!.isFailed = true) : undefined
-    const access: Access = verify ? { ...writeTraits, takesSnapshot: 'surely' } : writeTraits
     const writtenLinks: HeldLink[] = []
     const acquire = async (shard: number): Promise<HeldLink> => {
-      writtenLinks.push((session.lastLink = await session.acquire(shard, access)))
+      writtenLinks.push((session.lastLink = await session.acquire(shard, writeTraits)))
       return session.lastLink
     }
     transaction?.admit(shards)
-    await session.admit(shards, access)
+    await session.admit(shards, writeTraits)
     session.verdict = shards.length > 1 ? 'cross' : 'one'
     const reader = await writeShards(parts, {
       engine,

@@ -23,7 +23,10 @@ const range = [{ below: 100, shard: 's0' }, { below: 200, shard: 's1' }, { shard
 const rules = defineRules({
   name: 'snapshots',
   shards: ['s0', 's1', 's2', 's3'],
-  tables: { account: { key: 'id', type: 'integer', range } },
+  tables: {
+    account: { key: 'id', type: 'integer', range },
+    ticket: { key: 'id', with: 'account' },
+  },
 })
 const sum = 'SELECT sum(money) FROM account'
 const moneyOf = (id: number): string => `SELECT money FROM account WHERE id = ${id}`
@@ -137,6 +140,7 @@ export function testSnapshots(dialect: DialectName): void {
     }
     testReadCommitted()
     if (kind === 'mysql') testHiddenReads()
+    if (kind === 'mysql') testSnapshotAfterLock()
     testRewrite()
     testOneShard()
     testSerializable()
@@ -311,6 +315,27 @@ function testHiddenReads(): void {
       assert.deepEqual(results, [name.includes('subquery') ? 100 : 'ER_LOCK_DEADLOCK', 100])
     })
   }
+}
+
+/** The usual way to decide on a sum at REPEATABLE READ: lock first, and only then read. */
+function testSnapshotAfterLock(): void {
+  test('a write of a unique value leaves the snapshot to the first plain read', async () => {
+    await run(
+      await connect('proxy'),
+      'CREATE TABLE ticket (code varchar(9) PRIMARY KEY, id int, seat int UNIQUE)',
+    )
+    for (const route of ['proxy', 'pool'] as const) {
+      const [client, writer] = [await connect(route), await connect(route)]
+      await run(client, 'BEGIN', add(202, 0), `INSERT INTO ticket VALUES ('${route}', 1, 7)`)
+      await run(client, `UPDATE ticket SET seat = 8 WHERE id = 1 AND code = '${route}'`)
+      await run(writer, ...transfer, 'COMMIT')
+      const locked = await run(client, `${moneyOf(1)} FOR UPDATE`)
+      assert.deepEqual([await run(client, moneyOf(1)), await run(client, sum)], [locked, 100])
+      const { error } = await client.runQuery("INSERT INTO ticket VALUES ('other', 101, 8)")
+      assert.equal(error, 'ER_DUP_ENTRY')
+      await run(client, 'ROLLBACK')
+    }
+  })
 }
 
 function testRewrite(): void {
