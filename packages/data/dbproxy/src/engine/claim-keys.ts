@@ -22,13 +22,7 @@ import {
 } from '../core/unique-keys.ts'
 import { chunksOf, type KeyCheck, type WritePart } from '../core/write-plan.ts'
 import { refuse } from '../errors.ts'
-import {
-  findStoredValues,
-  noteWrite,
-  plainRead,
-  waitForHolders,
-  type KeyScope,
-} from './find-key-values.ts'
+import { findStoredValues, plainRead, waitForHolders, type KeyScope } from './find-key-values.ts'
 import { GlobalIndex, randomId, type Entry } from './global-index.ts'
 import { openOn, readAll, runQuery, settleAll, tooLarge, type HeldLink } from './links.ts'
 import { sweepSometimes } from './maintain-index.ts'
@@ -75,7 +69,6 @@ export async function claimKeys(
   }
   for (const written of writtenParts.filter(({ count }) => count > 0)) {
     const { shard, oldRows = [] } = written.part
-    noteWrite(session, check, shard)
     const describe = (row: Rows[number]): string[] =>
       readKeyValues(check.keys, row).map((value, at) => JSON.stringify([at, value]))
     const oldValues = new Set(oldRows.flatMap(describe))

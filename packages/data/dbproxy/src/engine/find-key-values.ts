@@ -26,17 +26,6 @@ type Rows = readonly (readonly Cell[])[]
 const lockingRead = { isWrite: false, isPlainRead: false, reads: 'no snapshot' } as const
 export const plainRead = { isWrite: false, isPlainRead: true } as const
 
-/** The tables and shards on which each transaction has stored values of a key. */
-const writesByTransaction = new WeakMap<object, Set<string>>()
-
-export function noteWrite(
-  { transaction }: SessionContext,
-  { table }: KeyCheck,
-  shard: number,
-): void {
-  writesByTransaction.getOrInsert(transaction!, new Set()).add(`${shard} ${table.name}`)
-}
-
 /** One key that a statement has written. */
 export interface KeyScope {
   readonly session: SessionContext
@@ -125,15 +114,21 @@ function mayLockTables({ links }: SessionContext, shard: number): boolean {
 }
 
 /** MySQL. Undefined if a separate connection would wait for this session, or for a schema change that does. */
-async function readCommitted(
+async function readSeparately(
   session: SessionContext,
   shard: number,
   select: string,
+  level: 'committed' | 'uncommitted',
 ): Promise<Rows | undefined> {
   if (mayLockTables(session, shard)) return undefined
   if (memberOn(session, shard) === undefined) return runSeparately(session, shard, select)
   const sql = select.replace('SELECT', briefSelect.mysql)
-  return runSeparately(session, shard, sql).catch((error: unknown) => {
+  // After a SELECT that needs no table, MySQL would keep the level for the connection's next user.
+  const texts =
+    level === 'committed'
+      ? [sql]
+      : ['SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED', sql, 'COMMIT']
+  return runSeparately(session, shard, ...texts).catch((error: unknown) => {
     if (codeOf(error) !== 1205) throw error
     return undefined
   })
@@ -152,20 +147,22 @@ async function findInMysql(
     rows
       .flatMap((row) => readKeyValues([key], row)[0] ?? [])
       .filter((one) => identities.has(one.identity))
-  const member = memberOn(session, shard)
-  const rows = await readCommitted(session, shard, selectOf(values))
-  if (rows !== undefined && member?.hasWritten !== true) return valuesIn(rows)
-  const heldLink = await session.acquire(shard, lockingRead)
-  // A plain read takes the transaction's snapshot, so it is sent only if it can find something.
-  const writes = writesByTransaction.get(session.transaction!)
-  const readsOwn = rows !== undefined && writes?.has(`${shard} ${check.table.name}`) === true
-  if (readsOwn) await session.admit([shard], plainRead)
-  const ownRows = readsOwn ? await runQuery(heldLink, selectOf(values)) : []
-  const candidates = rows ? valuesIn([...rows, ...ownRows]) : values
-  if (candidates.length === 0) return []
-  // Only a locking read sees both the latest rows and the transaction's own deletions. It must not
-  // come first, because it would wait for a competitor that is waiting for this transaction.
-  return valuesIn(await runQuery(heldLink, `${selectOf(candidates)} LOCK IN SHARE MODE`))
+  // Each read in the transaction locks, because a plain read would take its snapshot.
+  const readLocking = async (wanted: readonly KeyValue[], clause: string): Promise<KeyValue[]> => {
+    if (wanted.length === 0) return []
+    const heldLink = await session.acquire(shard, lockingRead)
+    return valuesIn(await runQuery(heldLink, `${selectOf(wanted)} ${clause}`))
+  }
+  const committed = await readSeparately(session, shard, selectOf(values), 'committed')
+  if (committed && memberOn(session, shard)?.hasWritten !== true) return valuesIn(committed)
+  const written =
+    committed && (await readSeparately(session, shard, selectOf(values), 'uncommitted'))
+  if (!written) return readLocking(values, 'LOCK IN SHARE MODE')
+  // The transaction may have deleted a committed row itself.
+  const stored = await readLocking(valuesIn(committed), 'LOCK IN SHARE MODE')
+  if (stored.length > 0) return stored
+  // An uncommitted row is the transaction's own, or that of a competitor that may be waiting for it.
+  return readLocking(valuesIn(written), 'FOR UPDATE SKIP LOCKED')
 }
 
 async function findInPostgres(

@@ -27,7 +27,7 @@ export interface Server {
   readonly pool: object
   /**
    * Runs the texts in order on one connection outside the pool, without a transaction, within 60 s.
-   * @returns the rows of the last text.
+   * @returns the rows of the last text that is not `COMMIT`.
    * @throws errors of the server, SETTEE_DBPROXY_UNAVAILABLE.
    */
   runQuery(...texts: readonly string[]): Promise<readonly (readonly Cell[])[]>

@@ -69,9 +69,10 @@ export class DatabaseServer implements Server {
     try {
       let rows: readonly (readonly Cell[])[] = []
       for (const text of texts) {
-        rows = await lease.send(text, (connection) =>
+        const result = await lease.send(text, (connection) =>
           this.#run(connection, text, responseTimeoutMs),
         )
+        if (text !== 'COMMIT') rows = result
       }
       lease.release()
       return rows

@@ -139,8 +139,10 @@ export function testSnapshots(dialect: DialectName): void {
       if (kind === 'mysql') testLevelChanges(route)
     }
     testReadCommitted()
-    if (kind === 'mysql') testHiddenReads()
-    if (kind === 'mysql') testSnapshotAfterLock()
+    if (kind === 'mysql') {
+      testHiddenReads()
+      testSnapshotAfterLock()
+    }
     testRewrite()
     testOneShard()
     testSerializable()
@@ -328,6 +330,7 @@ function testSnapshotAfterLock(): void {
       const [client, writer] = [await connect(route), await connect(route)]
       await run(client, 'BEGIN', add(202, 0), `INSERT INTO ticket VALUES ('${route}', 1, 7)`)
       await run(client, `UPDATE ticket SET seat = 8 WHERE id = 1 AND code = '${route}'`)
+      await run(client, `INSERT INTO ticket VALUES ('${route} 2', 102, 9)`)
       await run(writer, ...transfer, 'COMMIT')
       const locked = await run(client, `${moneyOf(1)} FOR UPDATE`)
       assert.deepEqual([await run(client, moneyOf(1)), await run(client, sum)], [locked, 100])

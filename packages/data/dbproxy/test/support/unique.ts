@@ -22,10 +22,11 @@ const byUser = {
   type: 'integer',
   range: [{ below: 100, shard: 's0' }, { shard: 's1' }],
 } as const
+const withIds = { ...byUser, ids: { id: 'sequence' } } as const
 const rules = defineRules({
   name: 'unique',
   shards: ['s0', 's1'],
-  tables: { t: byUser, u: byUser, numbered: { ...byUser, ids: { id: 'sequence' } } },
+  tables: { t: byUser, u: byUser, numbered: withIds, counted: withIds },
 })
 
 interface Fixture {
@@ -210,6 +211,30 @@ function testOpenTransactions(fixture: Fixture): void {
     await run(many, 'INSERT INTO t VALUES (3, 3)')
     assert.equal((await other.runQuery('INSERT INTO t VALUES (103, 3)')).error, duplicate)
     await run(other, 'ROLLBACK')
+  })
+
+  if (server !== 'postgres') {
+    test('an own row conflicts while a locking read waits for it', async () => {
+      const { many } = fixture
+      await run(many, 'CREATE TABLE t (user_id int, v varchar(9), UNIQUE (v(2)))')
+      await using other = await open(fixture)
+      await run(many, 'BEGIN', "INSERT INTO t VALUES (1, 'ann')")
+      const waiting = run(other, 'SELECT * FROM t WHERE user_id = 1 LOCK IN SHARE MODE')
+      await untilWaiting(fixture)
+      const { error } = await many.runQuery("INSERT INTO t VALUES (101, 'ann'), (102, 'bo')")
+      await run(many, 'ROLLBACK')
+      await waiting
+      assert.equal(error, duplicate)
+    })
+  }
+
+  test('a supplied id conflicts with one that the same transaction has generated', async () => {
+    const { many } = fixture
+    await run(many, 'CREATE TABLE counted (id bigint PRIMARY KEY, user_id int)')
+    await run(many, 'BEGIN', 'INSERT INTO counted (user_id) VALUES (1)')
+    const [id] = await run(many, 'SELECT id FROM counted WHERE user_id = 1')
+    assert.equal((await many.runQuery(`INSERT INTO counted VALUES (${id}, 101)`)).error, duplicate)
+    await run(many, 'ROLLBACK')
   })
 
   test('a prepared branch of a global transaction keeps its value', async () => {
