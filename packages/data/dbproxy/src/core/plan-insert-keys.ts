@@ -5,6 +5,7 @@ import type { Table } from './layout.ts'
 import type { Insert } from './outline.ts'
 import { anyOf, asStoredValue, chooseLocators, keyCheckOf, locate } from './plan-unique.ts'
 import { locatorCells, quoteColumn, readRowsWhere, rowsPerQuery } from './plan-unique.ts'
+import type { RowCondition } from './plan-unique.ts'
 import { columnsOf } from './route-write.ts'
 import type { UniqueKey } from './key-definitions.ts'
 import {
@@ -70,9 +71,9 @@ export function locateValues(
   const check = writes.check!
   const { table } = check
   const facts = context.factsOf(table)!
-  const conditionOf = (row: number, columns: readonly string[]): Piece =>
+  const conditionOf = (row: number, columns: readonly string[]): RowCondition =>
     locate(
-      columns.map((column) => ({ sql: quoteColumn(table, column, context) })),
+      columns.map((column) => ({ column, sql: quoteColumn(table, column, context) })),
       columns.map((column) => storedValueOf(row, column)),
     )
   const isKnown = (row: number, column = ''): boolean =>
@@ -80,28 +81,23 @@ export function locateValues(
   const shardKey = table.key!.toLowerCase()
   // Other types, such as JSON, may be stored as a value that is not equal to the given one.
   const exactColumns = facts.columns.filter((one) => one.storedSql).map(({ name }) => name)
-  const columnListsOf = (row: number): string[][] => {
-    const knownKeys = facts.uniqueKeys
-      .toSorted((one, other) => Number(other.isPrimary) - Number(one.isPrimary))
+  const primaryFirst = facts.uniqueKeys.toSorted(
+    (one, other) => Number(other.isPrimary) - Number(one.isPrimary),
+  )
+  const conditionsOf = (row: number): RowCondition[] => {
+    const knownKeys = primaryFirst
       .filter(({ parts }) => parts.every((one) => !one.prefixLength && isKnown(row, one.column)))
       .map(({ parts }) => parts.map(({ column }) => column!))
     // An upsert may have changed a row that has only one of the keys in common with the new row.
     const keys = insert.mayConflict ? knownKeys : knownKeys.slice(0, 1)
     const isExact = insert.mayConflict ? keys.length === facts.uniqueKeys.length : keys.length > 0
     const columns = [shardKey, ...exactColumns.filter((column) => isKnown(row, column))]
-    return [...keys, ...(isExact ? [] : [columns])]
+    return [...keys, ...(isExact ? [] : [columns])].map((one) => conditionOf(row, one))
   }
-  const conditionsOf = (row: number): Piece[] =>
-    columnListsOf(row).map((one) => conditionOf(row, one))
-  const partOf = (part: WritePart, updatedRows: readonly Piece[] = []): WritePart => {
+  const partOf = (part: WritePart, updatedRows: readonly RowCondition[] = []): WritePart => {
     const exact = [...part.rows!.flatMap(conditionsOf), ...updatedRows]
     const wide = [...part.rows!.map((row) => conditionOf(row, [shardKey])), ...exact]
-    const [first = [], ...others] = updatedRows.length > 0 ? [] : part.rows!.flatMap(columnListsOf)
-    const columns = first.filter((column) => others.every((list) => list.includes(column)))
-    const readBack = [
-      readRowsWhere(check, { conditions: exact, columns }, execution),
-      readRowsWhere(check, { conditions: wide, columns: [] }, execution),
-    ]
+    const readBack = [exact, wide].map((conditions) => readRowsWhere(check, conditions, execution))
     return { ...part, readBack }
   }
   const assignsKey = insert.assignments.length > 0 && findUpdatedKeys(insert, table, execution)[0]
@@ -114,8 +110,8 @@ function locateConflicts(
   insert: Insert,
   writes: Writes,
   rows: {
-    conditionsOf(this: void, row: number): Piece[]
-    partOf(this: void, part: WritePart, updatedRows: readonly Piece[]): WritePart
+    conditionsOf(this: void, row: number): RowCondition[]
+    partOf(this: void, part: WritePart, updatedRows: readonly RowCondition[]): WritePart
   },
   { sql, outline, context }: Execution,
 ): WritePlan {
@@ -139,7 +135,7 @@ function locateConflicts(
     queries,
     locks: true,
     next(results) {
-      const conditionsOn = (shard: number): Piece[] =>
+      const conditionsOn = (shard: number): RowCondition[] =>
         results
           .filter((_, at) => queries[at]!.shard === shard)
           .flatMap((result) => result.map((row) => locate(locators, row)))
@@ -183,8 +179,7 @@ export function locateSelected(
     next(results) {
       const parts = writes.parts.map((part, at) => {
         const rows = new Map(results[at]!.map((row) => [row.join(), locate(locators, row)]))
-        const where = { conditions: [...rows.values()], columns: locators.map((one) => one.column) }
-        const readBack = [readRowsWhere(check, where, execution)]
+        const readBack = [readRowsWhere(check, [...rows.values()], execution)]
         // An upsert counts an updated or replaced row twice.
         const maxCount = results[at]!.length * (check.isCountExact === true ? 1 : 2)
         return { ...part, readBack, maxCount }

@@ -12,13 +12,19 @@ import type { Expression } from './outline.ts'
 import type { Range } from './ranges.ts'
 import type { KeyPart, UniqueKey } from './key-definitions.ts'
 import { isSetByTrigger, keyCellsSql, literalSql } from './unique-keys.ts'
-import { chunksOf, type KeyCheck, type WritePart } from './write-plan.ts'
+import { chunksOf, type KeyCheck, type ReadBack } from './write-plan.ts'
 
 /** The maximum number of rows that one condition names, because a server's stack is limited. */
 export const rowsPerQuery = 500
 
 /** A column by which written rows can be found. */
 export type Locator = Pick<KeyPart, 'sql' | 'kind'> & { readonly column: string }
+
+/** SQL that finds a row, and the columns that it compares. */
+export interface RowCondition {
+  readonly condition: Piece
+  readonly columns: readonly string[]
+}
 
 /**
  * Returns SQL for the value as its column would store it. For example, 1.26 is stored as 1.3 in a
@@ -99,31 +105,39 @@ export function locatorCells(
 
 /** MySQL: the condition for a row whose columns have these values. */
 export function locate(
-  columns: readonly Pick<Locator, 'sql'>[],
+  locators: readonly Pick<Locator, 'column' | 'sql'>[],
   values: readonly (Piece | null | undefined)[],
-): Piece {
-  return columns.map(({ sql }, at) => [at === 0 ? '' : ' AND ', sql, ' <=> ', values[at] ?? 'NULL'])
+): RowCondition {
+  return {
+    condition: locators.map(({ sql }, at) => [
+      at === 0 ? '' : ' AND ',
+      sql,
+      ' <=> ',
+      values[at] ?? 'NULL',
+    ]),
+    columns: locators.map(({ column }) => column),
+  }
 }
 
-export function anyOf(conditions: readonly Piece[]): Piece {
-  return conditions.map((condition, at) => [at === 0 ? '' : ' OR ', condition])
+export function anyOf(rows: readonly Pick<RowCondition, 'condition'>[]): Piece {
+  return rows.map(({ condition }, at) => [at === 0 ? '' : ' OR ', condition])
 }
 
 /**
- * MySQL: the queries that read the keys of the rows that satisfy one of the conditions. By primary
- * key they are locking reads, which take no snapshot, and add no lock to rows that the write holds.
- * @param columns those that each condition compares. Empty if the conditions differ in that.
+ * MySQL: the queries that read the keys of these rows. If each row is named by its primary key, they
+ * are locking reads, which take no snapshot, and add no lock to rows that the write holds.
  */
 export function readRowsWhere(
   { keys, table, target }: KeyCheck,
-  { conditions, columns }: { conditions: readonly Piece[]; columns: readonly string[] },
+  rows: readonly RowCondition[],
   { sql, outline, context }: Execution,
-): NonNullable<WritePart['readBack']>[number] {
+): ReadBack {
   const primaryKey = context.factsOf(table)!.uniqueKeys.find(({ isPrimary }) => isPrimary)
-  const locks =
-    primaryKey?.parts.every((one) => !one.prefixLength && columns.includes(one.column!)) === true
+  const isCompared = ({ column, prefixLength }: KeyPart): boolean =>
+    !prefixLength && rows.every(({ columns }) => columns.includes(column!))
+  const locks = primaryKey?.parts.every(isCompared) === true
   const select = `SELECT ${keyCellsSql('mysql', keys)} FROM ${target}${locks ? ' FORCE INDEX (PRIMARY)' : ''} WHERE `
-  const queries = chunksOf(conditions, rowsPerQuery).map((chunk) =>
+  const queries = chunksOf(rows, rowsPerQuery).map((chunk) =>
     compose(sql, outline, [select, anyOf(chunk), locks ? ' LOCK IN SHARE MODE' : '']),
   )
   return { queries, locks }

@@ -116,7 +116,6 @@ function planKeys(
   const isKnown = (column: string): boolean =>
     assignmentOf(column) === undefined || valueOf(assignmentOf(column)) !== undefined
   const locators = chooseLocators(check, isKnown, context)
-  const columns = locators.map(({ column }) => column)
   const newCells = locatorCells(locators, (locator) => {
     const value = valueOf(assignmentOf(locator.column))
     return value
@@ -128,9 +127,7 @@ function planKeys(
       rows.map((row) => [row.slice(0, locators.length).join(), locate(locators, row)]),
     )
     return {
-      readBack: [
-        readRowsWhere(check, { conditions: [...conditions.values()], columns }, execution),
-      ],
+      readBack: [readRowsWhere(check, [...conditions.values()], execution)],
       oldRows: isAlone ? rows.map((row) => row.slice(locators.length)) : [],
       maxCount: rows.length * change.targets.length,
     }

@@ -86,7 +86,7 @@ export function lockConflicts(
         condition,
         ` THEN '${row}' END`,
       ])
-      const where = anyOf(chunk.map(({ condition }) => condition))
+      const where = anyOf(chunk)
       const select = [
         'SELECT ',
         commas(cells),

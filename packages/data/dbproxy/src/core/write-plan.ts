@@ -23,9 +23,15 @@ export interface WritePart {
    * MySQL: the queries for the keys of the written rows. If one list finds too few rows, the next
    * list is tried.
    */
-  readonly readBack?: readonly { readonly queries: readonly Sql[]; readonly locks: boolean }[]
+  readonly readBack?: readonly ReadBack[]
   /** The keys of the rows before an UPDATE. These values need no claim. */
   readonly oldRows?: LookupResult
+}
+
+export interface ReadBack {
+  readonly queries: readonly Sql[]
+  /** Whether they are locking reads. A plain read takes the transaction's snapshot. */
+  readonly locks: boolean
 }
 
 /** The cross-shard keys whose new values must be claimed after a write. */
