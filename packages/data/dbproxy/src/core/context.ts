@@ -58,8 +58,11 @@ export interface Definitions {
   readonly database: string | undefined
   readonly aggregates: ReadonlySet<string>
   readonly views?: ReadonlySet<string>
-  /** PostgreSQL: the tables whose defaults and triggers leave `lastval()` unchanged. */
-  readonly uncounted?: ReadonlySet<string>
+  /** PostgreSQL: for each table without triggers, the columns whose default changes `lastval()`. */
+  readonly serialColumns?: ReadonlyMap<
+    string,
+    readonly { readonly name: string; readonly position: number }[]
+  >
   /** Routines that may write. */
   readonly volatile: ReadonlySet<string>
   /** PostgreSQL: functions that are IMMUTABLE and return one value, in all their overloads. */

@@ -265,14 +265,18 @@ export class Catalog {
       database: response.index === 0 ? namesOf('database')[0] : undefined,
       aggregates: setOf('aggregate'),
       views: setOf('view'),
-      uncounted: setOf('uncounted'),
+      serialColumns: new Map(
+        rows
+          .filter(([kind]) => kind === 'serial')
+          .map(([, name, json]) => [name!.toLowerCase(), JSON.parse(json!)]),
+      ),
       volatile: setOf('volatile'),
       routines: setOf('routine').union(setOf('volatile')),
       setReturning: setOf('set'),
       immutable: setOf('immutable').difference(setOf('routine')),
       stable: findStable(response.rows, this.#dialect, this.#rules),
       shardedAccess: findShardedAccess(
-        rows.filter(([kind]) => kind !== 'trigger' && kind !== 'uncounted'),
+        rows.filter(([kind]) => kind !== 'trigger' && kind !== 'serial'),
         this.#rules,
       ),
       varying: new Set(rows.filter(isVarying).map(([, name]) => name!.toLowerCase())),

@@ -9,7 +9,7 @@ import type { Execution } from '../core/execution.ts'
 import { isPure } from '../core/fast-path-support.ts'
 import type { Table } from '../core/layout.ts'
 import type { ReadOperand } from '../core/narrow.ts'
-import type { Outline, Source } from '../core/outline.ts'
+import type { Insert, Outline, Source } from '../core/outline.ts'
 import { checkViewsAndRoutines, isOnFirstShardOnly } from '../core/plan-schema.ts'
 import { planStatement, type Plan } from '../core/plan.ts'
 import { anyShard, findShard, routeStatement } from '../core/routing.ts'
@@ -226,7 +226,7 @@ function traitsOf(
   const mayAutoIncrement =
     body.kind === 'insert' &&
     (tableOf(context, body.table)?.kind ?? 'single') === 'single' &&
-    (isStateful || context.definitions.uncounted?.has(body.table.name) !== true)
+    (isStateful || !suppliesAllIds(body, context))
   const isPlainRead = !isWrite && !body.locks && !isStateful
   const hasNoEffects =
     isPlainRead &&
@@ -241,6 +241,16 @@ function traitsOf(
       ? findHiddenRead(outline, context)
       : undefined
   return { isWrite, isPlainRead, hasNoEffects, reads, takesSnapshot, mayAutoIncrement }
+}
+
+/** PostgreSQL: such an INSERT leaves `lastval()` unchanged. */
+function suppliesAllIds(insert: Insert, { definitions }: Context): boolean {
+  const hasPlainValues = insert.overrideAt !== undefined
+  const isSupplied = (at: number): boolean =>
+    hasPlainValues && insert.rows.every(({ values }) => values[at]?.isDefault === false)
+  const serialColumns = definitions.serialColumns?.get(insert.table.name)
+  if (serialColumns === undefined) return false
+  return serialColumns.every((one) => isSupplied(insert.columns?.indexOf(one.name) ?? one.position))
 }
 
 /** MySQL: a SELECT locks no rows in its subqueries and routines. A write does. */

@@ -241,7 +241,7 @@ async function runUnanalyzed(
     wordsIn(call.text).map(({ name }) => name),
   )
   const distributedName = findSharded(session, call.text)
-  const { database = '' } = engine.catalog.definitions
+  const { database = '', serialColumns } = engine.catalog.definitions
   const isOutsideRules =
     session.usesOtherDatabase && !call.text.toLowerCase().includes(database.toLowerCase())
   if (distributedName !== undefined && !isOutsideRules) {
@@ -256,7 +256,11 @@ async function runUnanalyzed(
   if (!isOutsideRules) await checkLogic(session, call.text, undefined, session.contextOf('to'))
   if (isMysql && /^\s*LOCK\s/i.test(call.text)) await session.end(true)
   const takesSnapshot = /\bCALL\b/i.test(call.text) ? 'perhaps' : undefined
-  const traits = { ...writeTraits, mayAutoIncrement: isMysql, takesSnapshot } as const
+  const mayAutoIncrement =
+    isMysql ||
+    (/\bINSERT\b/i.test(call.text) &&
+      wordsIn(call.text).some(({ name }) => serialColumns?.get(name)?.length))
+  const traits = { ...writeTraits, mayAutoIncrement, takesSnapshot } as const
   const outcome = await forward(session, 0, traits, call)
   // The statement may leave any state in its connection.
   if (session.lastLink !== undefined) session.lastLink.isDirty = true

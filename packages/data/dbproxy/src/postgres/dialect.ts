@@ -30,10 +30,11 @@ const isScalar = "prokind = 'f' AND NOT proretset AND provolatile <> 'v'"
 const dependsOnlyOnArguments = `pronargs > 0 AND NOT 'oid'::regtype = ANY (proargtypes)
   AND proname !~ '^(_?pg_|has_|txid_|mxid_|acl|age$|current_|row_security|(to_)?reg(?!exp))|_to_xml'`
 
-/** Selects the tables whose INSERT may call `nextval`, which has the OID 1574. */
-const countingTables = `SELECT attrelid FROM pg_catalog.pg_attribute WHERE attidentity <> ''
-  UNION SELECT adrelid FROM pg_catalog.pg_attrdef WHERE adbin::text LIKE '%:funcid 1574 %'
-  UNION SELECT tgrelid FROM pg_catalog.pg_trigger WHERE NOT tgisinternal`
+/** Selects the columns whose default may call `nextval`, which has the OID 1574. */
+const serialColumns = `SELECT attrelid, lower(attname) AS name, (SELECT count(*) FROM pg_catalog.pg_attribute b
+    WHERE b.attrelid = a.attrelid AND b.attnum BETWEEN 1 AND a.attnum - 1 AND NOT b.attisdropped) AS position
+  FROM pg_catalog.pg_attribute a WHERE attidentity <> ''
+    OR (attrelid, attnum) IN (SELECT adrelid, adnum FROM pg_catalog.pg_attrdef WHERE adbin::text LIKE '%:funcid 1574 %')`
 
 /**
  * Builds SQL for the names of the tables and functions that an object uses. It reads pg_depend,
@@ -96,8 +97,10 @@ export const postgresDialect: Dialect = {
     UNION ALL SELECT 'relations', '', string_agg(DISTINCT relname::text, ' ') FROM pg_catalog.pg_class
       WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relnamespace <> 'information_schema'::regnamespace
     UNION ALL SELECT 'database', current_database(), ''
-    UNION ALL SELECT 'uncounted', relname, ' ' FROM pg_catalog.pg_class
-      WHERE oid >= 16384 AND relkind IN ('r', 'p', 'v') GROUP BY relname HAVING NOT bool_or(relkind = 'v' OR oid IN (${countingTables}))
+    UNION ALL SELECT 'serial', relname, coalesce(json_agg(s) FILTER (WHERE attrelid = oid), '[]')::text
+      FROM pg_catalog.pg_class LEFT JOIN (${serialColumns}) s ON attrelid = oid
+      WHERE oid >= 16384 AND relkind IN ('r', 'p', 'v') GROUP BY relname
+      HAVING NOT bool_or(relkind = 'v' OR oid IN (SELECT tgrelid FROM pg_catalog.pg_trigger WHERE NOT tgisinternal))
     UNION ALL SELECT 'operator', oprname, proname::text FROM pg_catalog.pg_operator o
       JOIN pg_catalog.pg_proc p ON p.oid = oprcode WHERE oprnamespace <> 'pg_catalog'::regnamespace
     UNION ALL SELECT 'trigger', proname, min(prosrc) FROM pg_catalog.pg_proc JOIN pg_catalog.pg_language l ON l.oid = prolang

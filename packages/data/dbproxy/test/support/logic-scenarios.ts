@@ -289,6 +289,22 @@ const postgres: Scenarios = {
     "SELECT lastval(), currval('counter_id_seq') FROM account WHERE user_id = 101",
     'INSERT INTO remote (n) VALUES (1), (2), (3)',
     'SELECT lastval()',
+    'ALTER TABLE note ADD id serial',
+    ...[
+      '(id, n) VALUES (70, 1)',
+      'VALUES (1, 71)',
+      'VALUES (1, 72), (1, DEFAULT)',
+      'VALUES (1)',
+      '(n) VALUES (1)',
+      'DEFAULT VALUES',
+    ].flatMap((rows) => [
+      'INSERT INTO counter (user_id) VALUES (1), (1), (1)',
+      `INSERT INTO note ${rows}`,
+      'SELECT lastval()',
+    ]),
+    'INSERT INTO counter (user_id) VALUES (1)',
+    'WITH new AS (INSERT INTO note (n) VALUES (1) RETURNING n) SELECT n FROM new',
+    'SELECT lastval()',
   ],
 }
 
