@@ -201,9 +201,7 @@ export class Tables {
   }
 
   async #close(names: readonly string[]): Promise<void> {
-    const problem = await this.#database.use('write', (query) =>
-      closeTables(names, async (text) => (await query(text)).rows),
-    )
+    const problem = await this.#database.use('write', (query) => closeWith(query, names))
     if (problem !== undefined) throw tableError('SETTEE_JOURNAL_TABLE_UNUSABLE', problem)
   }
 
@@ -216,9 +214,8 @@ export class Tables {
     const probe = (query: Query) => query(`SELECT 1 FROM ${name} WHERE 1 = 0`)
     const create = async (query: Query): Promise<void> => {
       for (const statement of statements) await query(statement)
-      // A stop before the next step must not leave the new table open. That step reports a problem.
-      if (this.dialect === 'postgres')
-        await closeTables([name], async (text) => (await query(text)).rows)
+      // No other role may ever see the table open. If this has no effect, #close throws later.
+      if (this.dialect === 'postgres') await closeWith(query, [name])
     }
     for (let attempt = 1; ; attempt++) {
       try {
@@ -240,6 +237,10 @@ export class Tables {
       { cause },
     )
   }
+}
+
+function closeWith(query: Query, names: readonly string[]): Promise<string | undefined> {
+  return closeTables(names, async (text) => (await query(text)).rows)
 }
 
 function ignoreMissingTable(error: unknown): undefined {
