@@ -55,7 +55,7 @@ test('the second of three branches was rolled back manually', async () => {
   await dialog.getByLabel('Reason').fill('booked by hand')
   await dialog.getByRole('button', { name: 'Continue' }).click()
   await page.getByText('Resolved manually').waitFor()
-  await page.getByText('Committed (proof)').nth(1).waitFor()
+  assert.equal(await page.getByText('Committed (proof)').count(), 2)
   assert.deepEqual((await admin.query('TABLE entry')).rows, [{ n: 1 }, { n: 3 }])
   assert.deepEqual(browser.complaints, [])
 })
