@@ -94,6 +94,13 @@ const rules: Record<string, (cluster: Cluster, stack: AsyncDisposableStack) => P
     assert.deepEqual([(await first.archive.status()).count, await first.gaps()], [330, []])
   },
 
+  async 'a leader that stops waits for the work that its archive has begun'({ startNode, sql }) {
+    const leader = await startNode(true)
+    leader.clock.advance(250)
+    await leader.archive.close()
+    assert.equal((await sql('SELECT head FROM settee_archive WHERE cluster = ?')).length, 1)
+  },
+
   async 'a follower writes if the leader does not'({ startNode, storedIds }) {
     const follower = await startNode(false)
     follower.add(1, 5)

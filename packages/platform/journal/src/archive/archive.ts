@@ -270,9 +270,14 @@ export class Archive<Item> implements ReplicaObserver {
       this.#search.attributes.close(),
       this.#search.keys.close(),
       this.#waitAtMost(maxFlushMs, this.#writeFiles()),
-      table && this.#options.table!.isLeading() && this.#waitAtMost(maxTableCloseMs, table.flush()),
+      table &&
+        this.#options.table!.isLeading() &&
+        this.#waitAtMost(
+          maxTableCloseMs,
+          table.flush().then(() => table.close()),
+        ),
     ])
-    table?.close()
+    void table?.close()
   }
 
   /** Returns one page of the matching records. It does not reject; see `unreadable`. */

@@ -156,9 +156,11 @@ export class TableArchive<Item> {
     return undefined
   }
 
-  close(): void {
+  /** Resolves when the round that is running has ended. */
+  async close(): Promise<void> {
     this.#isClosed = true
     this.#timer.cancel()
+    await this.#running
   }
 
   async search(query: ArchiveQuery<Item>): Promise<ArchivePage<Item>> {
