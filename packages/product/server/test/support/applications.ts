@@ -95,11 +95,12 @@ export class ApplicationFixture {
 
   /** Resolves with the status of `stock` as soon as it satisfies the condition. */
   waitForStock(holds: (view: ApplicationStatus) => unknown, node?: RunningApp) {
-    return until(async () => {
-      const route = 'GET /application/applications/stock/instances'
-      const view = await call<ApplicationStatus>(node ?? this.plane, route)
+    let view: ApplicationStatus
+    const check = async () => {
+      view = await call(node ?? this.plane, 'GET /application/applications/stock/instances')
       return holds(view) ? view : undefined
-    })
+    }
+    return until(check, { what: String(holds), explain: () => JSON.stringify(view) })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

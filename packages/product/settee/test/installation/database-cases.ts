@@ -215,7 +215,6 @@ function testArchive(serverUrl: string): void {
         shop.tx.run({ name: 'pay' }, () => shop.seat({ seat: '1' })),
       ),
     )
-    await shop.stop()
     await assertArchived()
     const sql = await connect(t, journal.split('?')[0]!)
     const countRows = async (source: string): Promise<number> => {
@@ -223,8 +222,8 @@ function testArchive(serverUrl: string): void {
       const answer = await sql(`SELECT 1 FROM ${schema}${source}`)
       return (Array.isArray(answer) ? (answer[0] as object[]) : answer.rows).length
     }
-    // An archive without records is created in the background.
-    await until(() => countRows("settee_archive WHERE archive = 'workflow'"))
+    await until(() => countRows('settee_archive_workflow'), { retriesErrors: true })
+    await shop.stop()
 
     await site.backUp()
     await site.restore('folder')
