@@ -1,5 +1,5 @@
 /** The registry's admin API, which the console and the command line use. */
-import { Applied, requestFields, type ShownBy } from '@settee/boot/internal/api'
+import { Applied, requestFields, withPreconditions, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { instanceEntries, maxWeight } from './health/instance.ts'
@@ -155,7 +155,7 @@ const weight = v.pipe(
 const { ifVersion, dryRun } = requestFields
 const none = v.object({})
 
-export const registryApi = defineContract('settee.Registry', {
+const contract = defineContract('settee.Registry', {
   services: method({
     http: 'GET /services',
     summary: 'List all services, sorted by name.',
@@ -300,4 +300,15 @@ export const registryApi = defineContract('settee.Registry', {
     }),
     response: Applied,
   }),
+})
+
+export const registryApi = withPreconditions(contract, {
+  block: {
+    read: 'overrides',
+    select: ({ blocks }, { ip }) => blocks.find((one) => one.ip === ip)?.since,
+  },
+  unblock: {
+    read: 'overrides',
+    select: ({ blocks }, { ip }) => blocks.find((one) => one.ip === ip)?.since,
+  },
 })

@@ -4,21 +4,14 @@
  * command line can share it.
  */
 import { defineContract, method } from '@settee/kit/internal/contract'
-import type { Method, MethodOptions, StandardSchema } from '@settee/kit/internal/contract'
+import type { Method, MethodOptions } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { forOperators, hideCheckError, hideQuotes } from './for-operators.ts'
+import type { Shown, ShownBy } from './shown.ts'
 
 export { forOperators, hiddenText, hideQuotes, type Mask } from './for-operators.ts'
-
-/** A deeply read-only view of a value. */
-export type Shown<Value> = Value extends (...parameters: never) => unknown
-  ? Value
-  : Value extends object
-    ? { readonly [Key in keyof Value]: Shown<Value[Key]> }
-    : Value
-
-/** The deeply read-only output type of a schema. */
-export type ShownBy<Schema> = Schema extends StandardSchema<infer Output> ? Shown<Output> : never
+export { subjectOf, withPreconditions, type Subject } from './preconditions.ts'
+export type { Shown, ShownBy }
 
 /** The names and numbers in a message, so that the console can translate the message. */
 const Values = v.record(v.string(), v.union([v.string(), v.number()]))
@@ -95,14 +88,43 @@ export const Change = v.object({
    */
   before: v.string(),
   after: v.string(),
-  /** `lost` means that the end was not recorded, so the change may or may not have taken effect. */
-  outcome: v.picklist(['underWay', 'done', 'refused', 'lost']),
-  /** The error message if the change was refused; otherwise empty. */
+  /**
+   * `pending` means that the change was accepted and waits, for example for an application; it
+   * becomes `done` or `failed`. `lost` means that the change may or may not have taken effect.
+   */
+  outcome: v.picklist(['underWay', 'pending', 'done', 'refused', 'failed', 'lost']),
+  /** The error message if the change was refused or has failed; otherwise empty. */
   refusal: v.string(),
   /** The call that reverts the change; null if it cannot be reverted. */
-  undo: v.nullable(v.object({ method: v.string(), request: v.record(v.string(), v.unknown()) })),
+  undo: v.nullable(
+    v.object({
+      method: v.string(),
+      request: v.record(v.string(), v.unknown()),
+      /** When the revert ceases to be possible, in ms since the Unix epoch. */
+      expiresAt: v.optional(v.number()),
+    }),
+  ),
+  /** Set if `undo` is null only because the subject has changed since. */
+  isSuperseded: v.optional(v.boolean()),
+  /** The id that the client gave its request. */
+  requestId: v.optional(v.string()),
 })
 export type Change = ShownBy<typeof Change>
+
+/** Returns the fields of a request that name its target, such as `topic: orders, group: billing`. */
+export function formatTarget(request: Change['request']): string {
+  const fields = Object.entries(request).filter(
+    ([name, value]) =>
+      ['string', 'number'].includes(typeof value) && value !== '' && !name.startsWith('if'),
+  )
+  return fields.map(([name, value]) => `${name}: ${String(value).slice(0, 100)}`).join(', ')
+}
+
+/** The message of a change that has not been carried out. */
+export function describeAttempt(change: Pick<Change, 'module' | 'method' | 'request'>): string {
+  const target = formatTarget(change.request)
+  return `tried ${change.module} ${change.method}${target === '' ? '' : ` (${target})`}`
+}
 
 /** The status of the hash chain that protects the change log against alteration. */
 export const Chain = v.object({
@@ -255,6 +277,11 @@ export function eventMethod<Request, Event extends object>(
   return { ...method(options), streams: 'response' } as never
 }
 
+/** The request field that selects a page of changes. */
+export const changeCursor = v.optional(
+  wholeNumber('List only the changes that are older than the change with this id.'),
+)
+
 const nullableValue = v.nullable(v.string())
 
 /**
@@ -312,7 +339,7 @@ export const systemApi = defineContract('settee.System', {
     http: 'GET /changes',
     role: 'operator',
     summary: 'List the changes that operators have made, newest first.',
-    request: v.object({ limit }),
+    request: v.object({ limit, before: changeCursor }),
     response: v.array(Change),
   }),
   chain: method({

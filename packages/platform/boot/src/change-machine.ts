@@ -10,7 +10,20 @@ import type { Chain, ChainExport, Change } from './api.ts'
 import { formatHead, origin, readLink, seal, type Head } from './change-chain.ts'
 
 /** A change as it is stored. The stored name of `message` is `sentence`. @format */
-export type StoredChange = Omit<Change, 'message'> & { readonly sentence: string }
+export type StoredChange = Omit<Change, 'message' | 'outcome'> & {
+  readonly sentence: string
+  /** Only the values that 0.4.0 knows. The next two fields give `pending` and `failed`. */
+  readonly outcome: 'underWay' | 'done' | 'refused' | 'lost'
+  readonly pending?: Pending | null
+  readonly hasFailed?: true
+}
+
+/** What the outcome of a pending change depends on. @format */
+export interface Pending {
+  /** Identifies the subject within the module. */
+  readonly subject: string
+  readonly details: unknown
+}
 
 /** The content of one line of the chain. */
 export interface ChangeEntry {
@@ -52,6 +65,9 @@ const defaultFields = {
 export class ChangeMachine implements StateMachine<string, void> {
   readonly changes = new Map<number, StoredChange>()
   lastId = 0
+  readonly pendingIds = new Set<number>()
+  /** The id of the newest change that was not refused, by module. */
+  readonly lastIdByModule = new Map<string, number>()
   readonly #maxChanges: number
   #base = origin
   #links: Link[] = []
@@ -101,6 +117,8 @@ export class ChangeMachine implements StateMachine<string, void> {
   }
   load({ base, lines }: ChainExport): void {
     this.changes.clear()
+    this.pendingIds.clear()
+    this.lastIdByModule.clear()
     this.lastId = 0
     this.#base = base
     this.#links = []
@@ -150,12 +168,22 @@ export class ChangeMachine implements StateMachine<string, void> {
       this.lastId = isValidLink ? id : this.lastId + 1
       this.changes.set(this.lastId, { id: this.lastId, at, ...defaultFields, ...start })
       this.changes.delete(this.lastId - this.#maxChanges)
-    } else if (existingChange !== undefined) this.changes.set(id, { ...existingChange, ...end })
+      this.pendingIds.delete(this.lastId - this.#maxChanges)
+    } else if (existingChange !== undefined) this.#update({ ...existingChange, ...end })
     this.#links.push({ ...head, line, lastId: this.lastId })
     while (this.#links[0]!.lastId <= this.lastId - this.#maxChanges) {
       const oldest = this.#links.shift()!
       this.#base = { link: oldest.link, hash: oldest.hash }
     }
+  }
+
+  #update(change: StoredChange): void {
+    const { id, module, outcome, pending } = change
+    this.changes.set(id, change)
+    if (pending) this.pendingIds.add(id)
+    else this.pendingIds.delete(id)
+    if (outcome !== 'refused')
+      this.lastIdByModule.set(module, Math.max(id, this.lastIdByModule.get(module) ?? 0))
   }
 
   #recordBreak(link: number, line: string): void {

@@ -3,25 +3,47 @@
  * survives a crash during the change, and is completed when the change has ended.
  *
  *     begin ─► underWay ─┬─► done
+ *                        ├─► pending ─► done, failed or lost
  *                        ├─► refused
  *                        └─► lost      the process ended in between, or the end has no record
  */
 import type { AppendOptions, Replica } from '@settee/journal/internal'
-import { messageOf, processLogger, type Clock, type Logger } from '@settee/kit/internal'
+import {
+  isSetteeError,
+  messageOf,
+  processLogger,
+  type Clock,
+  type Logger,
+} from '@settee/kit/internal'
 import type { Chain, ChainExport, Change } from './api.ts'
 import { formatHead, seal } from './change-chain.ts'
-import type { ChangeEntry, ChangeMachine, StoredChange } from './change-machine.ts'
+import type { ChangeEntry, ChangeMachine, Pending, StoredChange } from './change-machine.ts'
 
 /** What is recorded when a change begins. */
-export type ChangeStart = Pick<Change, 'by' | 'why' | 'module' | 'method' | 'request' | 'message'>
+export type ChangeStart = Pick<
+  Change,
+  'by' | 'why' | 'module' | 'method' | 'request' | 'message' | 'requestId'
+>
 
 /** What is recorded when a change ends. */
 export type ChangeEnd = ChangeEffect & {
-  readonly outcome: 'done' | 'refused'
+  readonly outcome: 'done' | 'refused' | 'lost'
   readonly refusal: string
 }
 
-type ChangeEffect = Pick<Change, 'before' | 'after' | 'undo' | 'message'>
+/** What a change has done. */
+export type ChangeEffect = Pick<Change, 'before' | 'after' | 'undo' | 'message'> & {
+  /** @internal */
+  readonly pending?: Pending
+}
+
+/** The end of a pending change. Its message stays unless a new one is given. */
+export type Outcome = Partial<Pick<Change, 'message' | 'before' | 'after'>> &
+  (
+    | { readonly outcome: 'done' }
+    /** `lost` is for a subject whose state no longer shows what has happened. */
+    | { readonly outcome: 'failed' | 'lost'; readonly refusal: string }
+  )
 
 /** Records the actions of operators. */
 export interface ChangeLog {
@@ -36,8 +58,16 @@ export interface ChangeLog {
       readonly end: ChangeEffect
     }>,
   ): Promise<Result>
-  /** Returns up to `limit` changes, newest first. */
-  list(limit: number): readonly Change[]
+  /** Returns up to `limit` changes whose id is below `before`, newest first. */
+  list(limit: number, before?: number): readonly Change[]
+  /** Returns the newest change with this request id. @internal */
+  findByRequestId(requestId: string): Change | undefined
+  /** Returns the id of a module's newest change that was not refused, or 0. @internal */
+  lastIdOf(module: string): number
+  /** @internal */
+  listPending(): readonly (Pending & { readonly change: Change })[]
+  /** Records the outcome of a pending change. @internal */
+  settle(id: number, outcome: Outcome): Promise<void>
   /** The status of the hash chain. The start and the end of a change are one link each. */
   readonly chain: Chain
   export(): ChainExport
@@ -85,15 +115,23 @@ export function createChangeLog(
 
   /** Never rejects, because the change has taken effect even if it cannot be recorded. */
   async function finish(id: number, end: ChangeEnd): Promise<void> {
+    const outcome = end.pending === undefined ? end.outcome : 'underWay'
     try {
       // Uses the reserved space, so that a change that has begun can end on a full disk.
-      const head = await append({ kind: 'end', id, end: toStored(end) }, { reserve: true })
-      log().info(`change ${id} is ${end.outcome}; the latest hash of the change log is ${head}`)
+      const head = await append(
+        { kind: 'end', id, end: { ...toStored(end), outcome } },
+        { reserve: true },
+      )
+      log().info(
+        `change ${id} is ${end.pending ? 'pending' : end.outcome}; the latest hash of the change log is ${head}`,
+      )
     } catch (cause) {
       const summary = `change ${id} was ${end.outcome}, but is shown as lost`
       log().warn(new Error(`${summary}: ${messageOf(cause)}`, { cause }))
     }
   }
+
+  const show = (stored: StoredChange): Change => fromStored(stored, runningIds.has(stored.id))
 
   return {
     async record(start, work) {
@@ -107,17 +145,41 @@ export function createChangeLog(
       } catch (error) {
         const refusal = messageOf(error)
         const end = { message: start.message, before: '', after: '', undo: null }
-        await finish(id, { ...end, outcome: 'refused', refusal })
+        const outcome = isSetteeError(error, 'SETTEE_HTTP_UNANSWERED') ? 'lost' : 'refused'
+        await finish(id, { ...end, outcome, refusal })
         throw error
       } finally {
         runningIds.delete(id)
       }
     },
-    list: (limit) =>
+    list: (limit, before = Infinity) =>
       [...machine.changes.values()]
+        .filter(({ id }) => id < before)
         .slice(-limit)
         .toReversed()
-        .map((stored) => fromStored(stored, runningIds.has(stored.id))),
+        .map(show),
+    findByRequestId(requestId) {
+      const stored = [...machine.changes.values()].findLast((one) => one.requestId === requestId)
+      return stored && show(stored)
+    },
+    lastIdOf: (module) => machine.lastIdByModule.get(module) ?? 0,
+    listPending: () =>
+      Array.from(machine.pendingIds, (id) => {
+        const stored = machine.changes.get(id)!
+        return { ...stored.pending!, change: show(stored) }
+      }),
+    async settle(id, outcome) {
+      if (!machine.pendingIds.has(id) || runningIds.has(id)) return
+      runningIds.add(id)
+      try {
+        const head = await append({ kind: 'end', id, end: toStoredOutcome(outcome) })
+        log().info(
+          `change ${id} is ${outcome.outcome}; the latest hash of the change log is ${head}`,
+        )
+      } finally {
+        runningIds.delete(id)
+      }
+    },
     get chain() {
       return machine.chain
     },
@@ -133,7 +195,22 @@ function toStored<Fields extends Pick<Change, 'message'>>({ message, ...fields }
   return { ...fields, sentence: message }
 }
 
-function fromStored({ sentence, outcome, ...fields }: StoredChange, isRunning: boolean): Change {
-  const isLost = outcome === 'underWay' && !isRunning
-  return { ...fields, message: sentence, outcome: isLost ? 'lost' : outcome }
+/** A change that has not succeeded shows only the values that it is known to have written. */
+function toStoredOutcome({ message, ...fields }: Outcome): Partial<StoredChange> {
+  const { outcome } = fields
+  return {
+    ...(outcome !== 'done' && { before: '', after: '', undo: null }),
+    ...fields,
+    ...(message !== undefined && { sentence: message }),
+    ...(outcome === 'failed' ? { outcome: 'refused', hasFailed: true } : { outcome }),
+    pending: null,
+  }
+}
+
+function fromStored(stored: StoredChange, isRunning: boolean): Change {
+  const { sentence: message, pending, hasFailed, ...fields } = stored
+  if (pending) return { ...fields, message, outcome: 'pending', undo: null }
+  if (hasFailed) return { ...fields, message, outcome: 'failed' }
+  const isLost = fields.outcome === 'underWay' && !isRunning
+  return { ...fields, message, outcome: isLost ? 'lost' : fields.outcome }
 }

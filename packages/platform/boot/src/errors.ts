@@ -90,6 +90,14 @@ export const bootErrors = {
     retryable: false,
     summary: 'The HTTP API would be reachable from other machines without a token.',
   },
+  SETTEE_HTTP_CHANGED: {
+    retryable: false,
+    summary: 'The subject of an action differs from the values in "ifMatch"; nothing was done.',
+  },
+  SETTEE_HTTP_ALREADY_DONE: {
+    retryable: false,
+    summary: 'A request with this id was already accepted, and its response is no longer known.',
+  },
   SETTEE_HTTP_TOO_MANY_STREAMS: {
     retryable: true,
     summary: 'More event streams are open than the server allows.',

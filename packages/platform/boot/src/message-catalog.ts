@@ -7,6 +7,19 @@ export const bootCatalog = defineMessageCatalog({
     former: ['this needs the role {least}, and {name} has the role {role}'],
   },
   'boot.forOperators': { text: '[visible to operators]' },
+  'boot.changed': {
+    text: 'this has changed since you looked at it, so nothing was done; check its current state',
+  },
+  'boot.exists': {
+    text: 'this already exists, so nothing was done; edit it, or choose another name',
+  },
+  'boot.gone': { text: 'this no longer exists, so nothing was done' },
+  'boot.reusedId': {
+    text: 'the request id "{requestId}" was already used for a different request; check the change log',
+  },
+  'boot.outcomeUnknown': {
+    text: 'this request was already received as change {id}, whose outcome is unknown; check whether it took effect',
+  },
   'boot.starting': { text: '{name} is starting' },
   'boot.checkPending': { text: 'readiness check "{check}" has not passed yet' },
   'boot.checkFailed': { text: 'readiness check "{check}" failed and is retried: {problem}' },

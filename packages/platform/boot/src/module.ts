@@ -34,7 +34,7 @@ import type {
   Tracer,
 } from '@settee/kit/internal'
 import type { Admission } from '@settee/wire/internal'
-import type { ListenerInfo, Incident, Shown, TimelineEvent } from './api.ts'
+import type { Change, ListenerInfo, Incident, Shown, TimelineEvent } from './api.ts'
 import type { ChangeLog } from './changes.ts'
 import type { LoadCli } from './cli/contract.ts'
 import type { Cluster, LeaderPort, LeaderProxy, Membership } from './cluster.ts'
@@ -359,7 +359,12 @@ export interface Difference {
   readonly before?: string
   readonly after?: string
   /** The call to the same module that reverts the change. */
-  readonly undo?: { readonly method: string; readonly request: Readonly<Record<string, unknown>> }
+  readonly undo?: NonNullable<Change['undo']>
+  /**
+   * Set if the outcome comes later. The JSON value is stored, and passed to `findOutcome`.
+   * @internal
+   */
+  readonly pending?: unknown
 }
 
 /** The handlers of an API, one for each method. */

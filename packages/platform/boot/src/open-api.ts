@@ -6,6 +6,14 @@ import { jsonSchemaOf, type JsonSchema } from './json-schema.ts'
 const auditFields: Readonly<Record<string, JsonSchema>> = {
   by: { type: 'string', description: 'Name of the operator, stored in the change log.' },
   why: { type: 'string', description: 'Reason for the change, stored in the change log.' },
+  requestId: {
+    type: 'string',
+    description: 'A unique id. A request with a known id is not repeated.',
+  },
+  ifMatch: {
+    description:
+      'The values that the operator has seen. The request is refused if they have changed.',
+  },
 }
 
 /** Describes the HTTP API that follows from the contracts of `modules`. */

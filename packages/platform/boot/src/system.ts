@@ -26,6 +26,8 @@ import {
   type ModuleInstance,
   type RunningModule,
 } from './module.ts'
+import { watchPendingChanges } from './pending-changes.ts'
+import { withCurrentReverts } from './subjects.ts'
 
 /** The maximum number of entries in a timeline. */
 const maxTimelineLength = 500
@@ -40,12 +42,17 @@ export function systemModule({ version = '' }: AppOptions): Module {
       const incidents = createIncidentReader(ctx)
       const known = new KnownInstallation(ctx)
       setVerifier(ctx.controlPlane, known)
+      let stopWatching: (() => void) | undefined
       return {
         async start() {
+          stopWatching = watchPendingChanges(ctx)
           startedAt = ctx.clock.now()
           measureProcess(ctx, () => incidents().length)
         },
-        stop: () => known.save(),
+        stop() {
+          stopWatching?.()
+          return known.save()
+        },
         notReadyReason: () => known.refusal?.message,
         // Each report of an application asks for the newest position.
         report: () => (known.hasMet ? true : undefined),
@@ -80,7 +87,7 @@ export function systemModule({ version = '' }: AppOptions): Module {
           }),
           incidents,
           find: ({ key }) => timelineOf(ctx, key, incidents),
-          changes: ({ limit }) => ctx.changes.list(limit),
+          changes: ({ limit, before }) => withCurrentReverts(ctx, ctx.changes.list(limit, before)),
           chain: () => ctx.changes.chain,
           exportChanges: () => ctx.changes.export(),
           noteBreak({ mark }) {

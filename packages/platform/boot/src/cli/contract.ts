@@ -129,7 +129,8 @@ export interface CommandContext<Options extends ConfigSchema = ConfigSchema> {
 /** Calls the control plane at `--url`. A refusal is SETTEE_CLI_REFUSED, with `details.status`. */
 export interface ApiClient {
   /**
-   * Calls an API method of any module, and adds `--by` and `--why` to a change.
+   * Calls an API method of any module, and adds `--by`, `--why`, a request id and the current values
+   * of its subject to a change.
    */
   readonly call: <Method extends AnyMethod>(
     method: Method,

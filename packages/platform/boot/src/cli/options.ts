@@ -25,6 +25,11 @@ export const changeOptions: ConfigSchema = {
     summary: 'Your name, for the change log.',
   },
   why: { type: 'string', default: '', summary: 'The reason, for the change log.' },
+  'request-id': {
+    type: 'string',
+    default: '',
+    summary: 'Repeat an unanswered change without doubling it. Default: a new id.',
+  },
 }
 
 /** A flag that is off unless it is given. */

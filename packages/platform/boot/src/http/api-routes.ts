@@ -2,7 +2,7 @@
  * Derives the routes of the HTTP API from the contracts of the modules.
  *
  *     GET /api/v1/tx/transactions/:xid   ─► fields of path and query ─► schema ─► handler
- *     POST …                             ─► JSON with `by` and `why` ─► schema ─► handler ─► change
+ *     POST …                             ─► JSON with `by` and `why` ─► schema ─► actions.ts
  */
 import {
   checkValue,
@@ -15,16 +15,17 @@ import {
 import { leastRoleOf, type Role } from '@settee/kit/internal/contract'
 import type { Authentication } from '@settee/wire/internal'
 import { Hono, type Context } from 'hono'
+import { ActionRunner, type Action } from '../actions.ts'
 import { systemApi } from '../api.ts'
-import type { ChangeStart } from '../changes.ts'
 import { readDurably } from '../durable-reads.ts'
 import { bootError } from '../errors.ts'
 import { jsonSchemaOf, readTexts } from '../json-schema.ts'
 import { checkRole, type Caller } from '../login.ts'
-import type { ApiCall, Difference, AppContext, RunningModule } from '../module.ts'
+import type { ApiCall, AppContext, RunningModule } from '../module.ts'
 import { describeApi } from '../open-api.ts'
 import { measureRoute } from '../metrics.ts'
 import { readPathFields } from '../path-fields.ts'
+import { readOnlyCall } from '../subjects.ts'
 import { defaultOperatorOf, flagNamesOf } from '../system.ts'
 import { refuseApplication } from './access.ts'
 import { bytesType, explainError } from './responses.ts'
@@ -51,7 +52,7 @@ interface Client {
 interface Call {
   readonly client: Client | undefined
   /** Absent for read-only requests, which are not recorded. */
-  readonly record?: Pick<ChangeStart, 'by' | 'why' | 'request'>
+  readonly record?: Omit<Action, 'name' | 'request'>
 }
 
 /** One method of one module. */
@@ -139,6 +140,7 @@ export function createApiRoutes(ctx: AppContext, version: string): Hono {
   )
   for (const running of ctx.modules) {
     const { module } = running
+    const actions = new ActionRunner(ctx, running)
     for (const [name, method] of Object.entries(module.api?.methods ?? {})) {
       if (method.http === undefined) continue
       const [verb, path] = method.http.split(' ') as [string, string]
@@ -147,7 +149,7 @@ export function createApiRoutes(ctx: AppContext, version: string): Hono {
       // The system API is exempt from rate limits and circuit breakers, so that an operator can
       // inspect an overloaded process.
       const { around } = module.name === 'system' ? openGuard : ctx.guard
-      const unguardedServe = createServe(ctx, running, name, method)
+      const unguardedServe = createServe(ctx, running, name, actions)
       const serve = around(`${verb}:${route}`, 'inbound', unguardedServe, queueing)
       const handle = module.isClientApi ? handleClientRequest : handleRequest
       // A GET request does not start a new trace, because the console would otherwise fill the list
@@ -259,7 +261,10 @@ async function handleRequest(context: Context, route: Route): Promise<Response> 
   // A viewer ranks above a service, but must not change anything.
   const caller = callerOf(context.env)
   if (method.role === 'service' && caller?.role === 'viewer') checkRole(caller, 'operator')
-  const { by, why, ...fields } = await readJsonBody(context.req.raw.body, method.maxBodyBytes)
+  const { by, why, requestId, ifMatch, ...fields } = await readJsonBody(
+    context.req.raw.body,
+    method.maxBodyBytes,
+  )
   const request = (await validateRequest(method, { ...fields, ...pathFields })) as Record<
     string,
     unknown
@@ -271,7 +276,9 @@ async function handleRequest(context: Context, route: Route): Promise<Response> 
       callerOf(context.env)?.name ??
       readTextField('by', by ?? defaultOperatorOf(ctx), maxNameLength),
     why: readTextField('why', why ?? '', maxReasonLength),
-    request: recordedFields,
+    recordedFields,
+    requestId: readTextField('requestId', requestId ?? '', maxNameLength) || undefined,
+    ifMatch,
   }
   if (record.by === '')
     throw badRequest('the field "by" must name the operator who makes the change')
@@ -319,7 +326,7 @@ function createServe(
   ctx: AppContext,
   running: RunningModule,
   name: string,
-  method: AnyMethod,
+  actions: ActionRunner,
 ): Serve {
   const { module, instance } = running
   const handler = instance.handlers?.[name] as Handler
@@ -340,24 +347,9 @@ function createServe(
       if (!('whenDurable' in instance)) return handler(request, call)
       return readDurably(running, ctx.clock, () => handler(request, call))
     }
-    const change = {
-      ...record,
-      module: module.name,
-      method: name,
-      message: method.summary,
-    }
-    return ctx.changes.record(change, async () => {
-      let difference: Difference = {}
-      const describe = (newDifference: Difference): void => void (difference = newDifference)
-      const handlerResult = await handler(request, { by: change.by, why: change.why, describe })
-      const { before = '', after = '', undo = null } = difference
-      const message = difference.message ?? change.message
-      return { result: handlerResult, end: { message, before, after, undo } }
-    })
+    return actions.run({ ...record, name, request: request as Action['request'] })
   }
 }
-
-const readOnlyCall: ApiCall = { by: '', why: '', describe() {} }
 
 async function validateRequest(method: AnyMethod, fields: unknown): Promise<unknown> {
   if (method.requestSchema === undefined) return fields

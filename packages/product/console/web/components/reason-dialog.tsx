@@ -5,9 +5,10 @@
  */
 import { hasRole, leastRoleOf } from '@settee/kit/internal/contract'
 import { Button, Input } from 'antd'
-import { useId, useLayoutEffect, useRef, useState, type ReactNode } from 'react'
+import { useEffect, useId, useLayoutEffect, useRef, useState, type ReactNode } from 'react'
 import type { Fields } from '../address.ts'
-import { system, useAnswer, useChange } from '../live/answers.ts'
+import { system, useAnswer } from '../live/answers.ts'
+import { useAction } from '../live/use-action.ts'
 import { ApiError, type Reason } from '../live/api.ts'
 import type { Api } from '../live/module-api.ts'
 import { readSetting, writeSetting } from '../settings.ts'
@@ -15,6 +16,7 @@ import { useUser } from '../use-user.ts'
 import { useModuleMessage } from '../use-sections.ts'
 import { useMessages } from '../messages/language.tsx'
 import { capitalize } from '../messages/translate.ts'
+import { showNotice } from './passing-notice.tsx'
 
 const maxNameLength = 128
 const maxReasonLength = 1000
@@ -24,7 +26,8 @@ export interface ReasonDialogProps {
   readonly method: string
   /**
    * The request to send. If it is an array, each element is sent as a separate request with the
-   * same reason.
+   * same reason. `ifMatch` is added from what the page showed when the dialog opened. A dialog that
+   * creates something sets `ifMatch: null`.
    */
   readonly request: Fields | readonly Fields[]
   /** Returns the request that follows a response, for an action with pages. */
@@ -79,20 +82,29 @@ function OpenDialog(props: ReasonDialogProps & { readonly onClosed: () => void }
   const user = useUser()
   const requiredRole = leastRoleOf(props.api.contract.methods[props.method]!)
   const { action, subject, title = subject ? `${action} · ${subject}` : action } = props
-  const close = (): void => dialog.current?.close()
   const dialog = useRef<HTMLDialogElement>(null)
+  const setExpectedToEnd = useNoticeIfWithdrawn(t('reason.withdrawn', { title }))
+  function close(): void {
+    setExpectedToEnd(true)
+    dialog.current?.close()
+  }
   useLayoutEffect(() => {
     dialog.current?.showModal()
     // If the name is already filled in, the focus starts at the reason.
     dialog.current?.querySelector<HTMLElement>('input:invalid, textarea:invalid')?.focus()
   }, [])
   return (
-    <dialog ref={dialog} aria-labelledby={id} onClose={props.onClosed}>
+    <dialog
+      ref={dialog}
+      aria-labelledby={id}
+      onCancel={() => setExpectedToEnd(true)}
+      onClose={props.onClosed}
+    >
       <h2 id={id}>{title}</h2>
       {user === null || hasRole(user.role, requiredRole) ? (
         <>
           {props.children}
-          <ReasonForm {...props} onClose={close} />
+          <ReasonForm {...props} onClose={close} onSending={setExpectedToEnd} />
         </>
       ) : (
         <>
@@ -112,7 +124,33 @@ function OpenDialog(props: ReasonDialogProps & { readonly onClosed: () => void }
   )
 }
 
-function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void }): ReactNode {
+/**
+ * A page removes the button of an action that is no longer possible, and the dialog with it. This
+ * shows `notice` then, unless the operator has left the page or has caused the removal.
+ */
+function useNoticeIfWithdrawn(notice: string): (isExpectedToEnd: boolean) => void {
+  const latest = useRef({ notice, isExpectedToEnd: false, isMounted: false })
+  useEffect(() => void (latest.current.notice = notice), [notice])
+  useEffect(() => {
+    const [state, address] = [latest.current, location.hash]
+    state.isMounted = true
+    return () => {
+      state.isMounted = false
+      queueMicrotask(() => {
+        if (!state.isMounted && !state.isExpectedToEnd && location.hash === address)
+          showNotice(state.notice)
+      })
+    }
+  }, [])
+  return (isExpectedToEnd) => void (latest.current.isExpectedToEnd = isExpectedToEnd)
+}
+
+function ReasonForm(
+  props: ReasonDialogProps & {
+    readonly onClose: () => void
+    readonly onSending: (isSending: boolean) => void
+  },
+): ReactNode {
   const { t } = useMessages()
   const translateMessage = useModuleMessage()
   const { api, method, request, action, onClose } = props
@@ -123,39 +161,55 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
   const why = typed.why.trim()
   const asksReason = defaultOperator === undefined
   const form = useRef<HTMLFormElement>(null)
-  const { mutate, isPending, error } = useChange(api, method, request, (response, sent) => {
+  const { send, review, isPending, error } = useAction(api, method, request, (response, sent) => {
     const next = props.nextRequest?.(response, sent)
     // Closing the dialog stops the action after the current page.
     return form.current === null ? undefined : next
   })
+  const describe = (failure: Error): string =>
+    failure instanceof ApiError && failure.status !== 502
+      ? capitalize(translateMessage({ module: api.module, message: failure.message }))
+      : t('reason.unanswered')
 
-  function send(event: React.FormEvent): void {
+  function submit(event: React.FormEvent): void {
     event.preventDefault()
     if (asksReason) writeSetting('name', by)
-    const onSuccess = (response: unknown): void => {
-      onClose()
-      props.onDone?.(response)
-    }
-    mutate({ by, why }, { onSuccess })
+    props.onSending(true)
+    send(
+      { by, why },
+      {
+        onDone(response) {
+          onClose()
+          props.onDone?.(response)
+        },
+        onError(failure) {
+          if (form.current === null) showNotice(`${action}: ${describe(failure)}`)
+          else props.onSending(false)
+        },
+      },
+    )
   }
 
   return (
-    <form ref={form} onSubmit={send}>
+    <form ref={form} onSubmit={submit}>
       {asksReason && <ReasonFields reason={typed} onChange={setTyped} />}
       {error === null ? null : (
         <p className="error-text" role="alert">
-          {error instanceof ApiError
-            ? capitalize(translateMessage({ module: api.module, message: error.message }))
-            : t('reason.unanswered')}
+          {describe(error)}
         </p>
       )}
+      {review && <Button onClick={review}>{t('reason.reviewed')}</Button>}
       <div className="dialog-buttons">
         <Button onClick={onClose}>{t('common.cancel')}</Button>
         <Button
           type="primary"
           htmlType="submit"
           loading={isPending}
-          disabled={props.isReady === false || (asksReason && (by === '' || why === ''))}
+          disabled={
+            props.isReady === false ||
+            review !== undefined ||
+            (asksReason && (by === '' || why === ''))
+          }
         >
           {action}
         </Button>

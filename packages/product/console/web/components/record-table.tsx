@@ -3,7 +3,12 @@
  * sheet stacks the cells and shows each column's title as a label. The ARIA roles are explicit,
  * because `display: block` removes the implicit roles of table elements.
  */
-import type { ReactNode } from 'react'
+import { useState, type ReactNode } from 'react'
+import { useMessages } from '../messages/language.tsx'
+import { Pager } from './pager.tsx'
+
+/** A longer table has pages. Lists that the server pages have at most this many rows. */
+const maxRows = 200
 
 export interface Column<Row> {
   readonly key: string
@@ -28,28 +33,41 @@ export function RecordTable<Row>(props: {
   readonly rows: readonly Row[]
   readonly rowKey: (row: Row) => string
 }): ReactNode {
-  const { columns, rows } = props
+  const { t } = useMessages()
+  const { columns } = props
+  const count = props.rows.length
+  const [chosenPage, setPage] = useState(0)
+  const page = Math.max(0, Math.min(chosenPage, Math.ceil(count / maxRows) - 1))
+  const [from, to] = [page * maxRows, Math.min(count, (page + 1) * maxRows)]
+  const rows = props.rows.slice(from, to)
   return (
-    <table className="records" role="table" aria-label={props.label}>
-      <thead role="rowgroup">
-        <tr role="row">
-          {columns.map(({ key, title, align }) => (
-            <th key={key} role="columnheader" scope="col" data-align={align}>
-              {title}
-            </th>
-          ))}
-        </tr>
-      </thead>
-      <tbody role="rowgroup">
-        {rows.map((row) => (
-          <tr key={props.rowKey(row)} role="row">
-            {columns.map((column) => (
-              <RecordCell key={column.key} column={column} row={row} />
+    <>
+      <table className="records" role="table" aria-label={props.label}>
+        <thead role="rowgroup">
+          <tr role="row">
+            {columns.map(({ key, title, align }) => (
+              <th key={key} role="columnheader" scope="col" data-align={align}>
+                {title}
+              </th>
             ))}
           </tr>
-        ))}
-      </tbody>
-    </table>
+        </thead>
+        <tbody role="rowgroup">
+          {rows.map((row) => (
+            <tr key={props.rowKey(row)} role="row">
+              {columns.map((column) => (
+                <RecordCell key={column.key} column={column} row={row} />
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      <Pager
+        label={t('common.rows', { from: from + 1, to, count })}
+        onPrevious={page > 0 && (() => setPage(page - 1))}
+        onNext={to < count && (() => setPage(page + 1))}
+      />
+    </>
   )
 }
 

@@ -17,6 +17,7 @@ import { FindField } from './find-field.tsx'
 import { LiveIndicator } from './live-indicator.tsx'
 import { Navigation } from './navigation.tsx'
 import { PageGuard } from './page-guard.tsx'
+import { PassingNotice } from './passing-notice.tsx'
 import { StaleNotice } from './stale-notice.tsx'
 
 const TokenForm = latePage(async () => (await import('./token-form.tsx')).TokenForm)
@@ -68,6 +69,7 @@ export function Shell(props: {
           ) : (
             <>
               <div className="page">{props.children}</div>
+              <PassingNotice />
               <StaleNotice />
             </>
           )}

@@ -4,23 +4,12 @@ import type { Methods } from '@settee/kit/internal/contract'
 import {
   keepPreviousData,
   QueryClient,
-  useMutation,
   useQuery,
   type QueryFunctionContext,
-  type UseMutationResult,
   type UseQueryResult,
 } from '@tanstack/react-query'
 import { useState } from 'react'
-import type { Fields } from '../address.ts'
-import {
-  addressOf,
-  ApiError,
-  ask,
-  change,
-  type AnswerOf,
-  type Question,
-  type Reason,
-} from './api.ts'
+import { addressOf, ApiError, ask, type AnswerOf, type Question } from './api.ts'
 import type { Api } from './module-api.ts'
 
 export const system = { module: 'system', contract: systemApi } as const
@@ -97,35 +86,4 @@ export function useServerNow(): number {
   const { data } = useAnswer(system, 'overview')
   const [openedAt] = useState(Date.now)
   return data?.now ?? openedAt
-}
-
-/**
- * Sends an operator action: `useChange(tx, 'repairBranch', { xid, branchId, choice })`. With
- * several requests, each is sent even if another is refused.
- * @param nextRequest returns the request that follows a response, for an action with pages.
- */
-export function useChange(
-  api: Api,
-  name: string,
-  requests: Fields | readonly Fields[],
-  nextRequest?: (response: unknown, request: Fields) => Fields | undefined,
-): UseMutationResult<unknown, Error, Reason> {
-  return useMutation({
-    async mutationFn(reason: Reason) {
-      const errors: unknown[] = []
-      let response: unknown
-      const queue = [requests].flat()
-      for (const request of queue) {
-        try {
-          response = await change(api, name, request, reason)
-          const next = nextRequest?.(response, request)
-          if (next !== undefined) queue.push(next)
-        } catch (error) {
-          errors.push(error)
-        }
-      }
-      if (errors.length > 0) throw errors[0]
-      return response
-    },
-  })
 }

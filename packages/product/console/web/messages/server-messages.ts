@@ -54,6 +54,11 @@ export const sharedCatalogs: readonly TranslatedCatalog[] = [
   translateCatalog(bootCatalog, {
     'boot.roleTooLow': '此请求需要{least}角色，而用户“{name}”的角色是{role}',
     'boot.forOperators': '[仅运维人员可见]',
+    'boot.changed': '在您查看之后它已被改动，因此未执行任何操作；请核对它的当前状态',
+    'boot.exists': '它已经存在，因此未执行任何操作；请编辑它，或换一个名称',
+    'boot.gone': '它已不存在，因此未执行任何操作',
+    'boot.reusedId': '请求 ID“{requestId}”已用于另一个请求；请查看变更记录',
+    'boot.outcomeUnknown': '此请求已作为变更 {id} 收到，但结果未知；请核实它是否已生效',
     'boot.starting': '{name} 正在启动',
     'boot.checkPending': '就绪检查“{check}”尚未通过',
     'boot.checkFailed': '就绪检查“{check}”失败，正在重试：{problem}',

@@ -1,9 +1,10 @@
 /** The change log: operator, change, reason, old and new values, and a button to revert. */
-import type { Change } from '@settee/boot/internal/api'
+import { describeAttempt, formatTarget, type Change } from '@settee/boot/internal/api'
 import type { ReactNode } from 'react'
 import { Label, type Tone } from '../components/label.tsx'
 import { EmptyState, Loaded } from '../components/load-state.tsx'
 import { PageHead } from '../components/page-head.tsx'
+import { usePages } from '../components/pager.tsx'
 import { ReasonDialog } from '../components/reason-dialog.tsx'
 import { RecordTable, type Column } from '../components/record-table.tsx'
 import { StillList } from '../components/still-list.tsx'
@@ -13,20 +14,26 @@ import { useSections, useModuleMessage } from '../use-sections.ts'
 import { useMessages } from '../messages/language.tsx'
 import type { MessageValues } from '../messages/translate.ts'
 
+const pageSize = 100
+
 export function ChangesPage(): ReactNode {
   const { t } = useMessages()
+  const { cursor, pager } = usePages<number>()
   return (
     <>
       <PageHead title={t('changes.nav')} hint={t('changes.hint')} />
       <ChainHead />
-      <Loaded query={useAnswer(system, 'changes')}>
+      <Loaded query={useAnswer(system, 'changes', { limit: pageSize + 1, before: cursor })}>
         {(changes) =>
           changes.length === 0 ? (
             <EmptyState title={t('changes.none')} hint={t('changes.noneHint')} />
           ) : (
-            <StillList rows={changes} rowKey={keyOf}>
-              {(rows) => <ChangeTable changes={rows} />}
-            </StillList>
+            <>
+              <StillList key={cursor} rows={changes.slice(0, pageSize)} rowKey={keyOf}>
+                {(rows) => <ChangeTable changes={rows} />}
+              </StillList>
+              {pager(changes.length > pageSize ? changes[pageSize - 1]!.id : undefined)}
+            </>
           )
         }
       </Loaded>
@@ -63,6 +70,8 @@ const keyOf = ({ id }: Change): string => String(id)
 
 const tones: Readonly<Record<Change['outcome'], Tone>> = {
   underWay: 'active',
+  pending: 'active',
+  failed: 'bad',
   done: 'good',
   refused: 'calm',
   lost: 'waiting',
@@ -95,9 +104,7 @@ function useColumns(): readonly Column<Change>[] {
       place: 'lead',
       render: (change) => (
         <span className="stacked">
-          <span>
-            {translateMessage(change, `change.${change.method}`, change.request as MessageValues)}
-          </span>
+          <Description change={change} />
           <span className="quiet">{change.why || t('changes.noReason')}</span>
         </span>
       ),
@@ -129,6 +136,21 @@ function useColumns(): readonly Column<Change>[] {
   ]
 }
 
+/** Only a change that was accepted is described by its effect. */
+function Description({ change }: { readonly change: Change }): ReactNode {
+  const { t } = useMessages()
+  const translateMessage = useModuleMessage()
+  const { module, method, request, outcome, message } = change
+  if (outcome !== 'refused' && message !== describeAttempt(change))
+    return <span>{translateMessage(change, `change.${method}`, request as MessageValues)}</span>
+  return (
+    <span>
+      {t('changes.attempt', { action: `${module} ${method}` })}{' '}
+      <UserText text={formatTarget(request)} />
+    </span>
+  )
+}
+
 /** The modules whose changes record a status by its name in the API, such as `resting`. */
 const modulesWithStatuses = ['saga', 'workflow']
 
@@ -148,10 +170,10 @@ function Difference({ change: { module, before, after } }: { readonly change: Ch
 
 function Undo({ change }: { readonly change: Change }): ReactNode {
   const { t } = useMessages()
-  const translateMessage = useModuleMessage()
-  const { module, undo } = change
+  const { module, undo, isSuperseded } = change
   const section = useSections().find(({ api }) => api.module === module)
-  if (undo === null) return <span className="quiet">{t('changes.final')}</span>
+  if (undo === null)
+    return <span className="quiet">{t(isSuperseded ? 'changes.superseded' : 'changes.final')}</span>
   if (section === undefined) return <code>{`${module} ${undo.method}`}</code>
   return (
     <ReasonDialog
@@ -161,7 +183,10 @@ function Undo({ change }: { readonly change: Change }): ReactNode {
       action={t('changes.undo')}
       title={t('changes.undoTitle')}
     >
-      <p>{translateMessage(change, `change.${change.method}`, change.request as MessageValues)}</p>
+      <p>
+        <Description change={change} />
+      </p>
+      <Difference change={change} />
     </ReasonDialog>
   )
 }

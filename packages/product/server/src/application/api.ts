@@ -4,6 +4,7 @@
  */
 import {
   Change,
+  changeCursor,
   countUpTo,
   Incident,
   NotReadyReason,
@@ -150,7 +151,7 @@ export const applicationApi = defineContract('settee.Application', {
     http: 'GET /applications/:application/changes',
     role: 'operator',
     summary: 'List the changes that concern an application, newest first.',
-    request: v.object({ ...applicationFields, limit: countUpTo(500, 10) }),
+    request: v.object({ ...applicationFields, limit: countUpTo(500, 10), before: changeCursor }),
     response: v.object({ items: v.array(Change), unreadable }),
   }),
 })

@@ -1,5 +1,11 @@
 /** The handlers of the admin API of applications. */
-import { bootError, type ApiHandlers, type AppContext, type Change } from '@settee/boot/internal'
+import {
+  bootError,
+  withCurrentReverts,
+  type ApiHandlers,
+  type AppContext,
+  type Change,
+} from '@settee/boot/internal'
 import { settingsGroup } from '@settee/config/internal/api'
 import { nearestOf } from '@settee/kit/internal'
 import { applicationsOfGroup, isGroupOf } from '@settee/mq/internal/api'
@@ -64,8 +70,11 @@ export function createHandlers(ctx: AppContext): Handlers {
     async changes(request) {
       const { sources, directory, found } = await lookUp(request)
       const concerns = createChangeFilter(found, await readWork(sources, directory, found))
-      const items = ctx.changes.list(Infinity).filter(concerns).slice(0, request.limit)
-      return { items, unreadable: sources.unreadable }
+      const items = ctx.changes
+        .list(Infinity, request.before)
+        .filter(concerns)
+        .slice(0, request.limit)
+      return { items: await withCurrentReverts(ctx, items), unreadable: sources.unreadable }
     },
   }
 }

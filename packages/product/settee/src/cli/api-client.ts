@@ -1,9 +1,11 @@
 /** Calls API methods of the control plane for a command. */
-import { tlsSettings } from '@settee/boot/internal'
+import { randomUUID } from 'node:crypto'
+import { tlsSettings, type Module } from '@settee/boot/internal'
+import { subjectOf } from '@settee/boot/internal/api'
 import type { ApiClient, Fields } from '@settee/boot/internal/cli'
 import { splitPathFields } from '@settee/boot/internal/path-fields'
 import { readToken } from '@settee/boot/internal/token-files'
-import { Secret, type AnyMethod } from '@settee/kit/internal'
+import { isSetteeError, Secret, type AnyMethod } from '@settee/kit/internal'
 import { createControlPlane } from '@settee/server/internal'
 import { isChange } from './requests.ts'
 import { sendRequest, type Target } from './send-request.ts'
@@ -12,10 +14,20 @@ import { sendRequest, type Target } from './send-request.ts'
 export function createClient(options: Fields): ApiClient {
   const target = targetOf(options)
   const { by, why } = options
+  const commandId = String(options['request-id'] || randomUUID())
+  let changeCount = 0
   async function call(method: AnyMethod, request: Fields = {}): Promise<unknown> {
+    const { name, api } = findModule(method)
     const http = method.http!
-    const fields = { ...request, ...(isChange(http) && { by, why }) }
-    return sendToRoute(target, findModuleName(method), http, fields)
+    if (!isChange(http)) return sendToRoute(target, name, http, request)
+    const subject = 'ifMatch' in request ? undefined : subjectOf(method, request)
+    const ifMatch = subject?.valuesOf(
+      await call(api!.methods[subject.read]!, subject.request).catch(toNullIfAbsent),
+    )
+    // The id is the same in each run of a command, even if the command sends several changes.
+    const requestId = request['dryRun'] === true ? undefined : `${commandId}/${++changeCount}`
+    const fields = { ifMatch, ...request, by, why, requestId }
+    return sendToRoute({ ...target, commandId }, name, http, fields)
   }
   return {
     call: call as ApiClient['call'],
@@ -35,11 +47,16 @@ function targetOf(options: Fields): Target {
   }
 }
 
-function findModuleName(method: AnyMethod): string {
-  for (const { name, api } of createControlPlane().modules) {
-    if (Object.values(api?.methods ?? {}).includes(method)) return name
-  }
-  throw new Error(`no module of the control plane serves ${method.http}`)
+function toNullIfAbsent(error: unknown): null {
+  if (isSetteeError(error, 'SETTEE_CLI_REFUSED') && error.details?.['status'] === 404) return null
+  throw error
+}
+
+function findModule(method: AnyMethod): Module {
+  const { modules } = createControlPlane()
+  const module = modules.find(({ api }) => Object.values(api?.methods ?? {}).includes(method))
+  if (module === undefined) throw new Error(`no module of the control plane serves ${method.http}`)
+  return module
 }
 
 /** Fields go into the path if the route names them, otherwise into the query or the body. */
@@ -49,7 +66,9 @@ function sendToRoute(
   http: string,
   request: Fields,
 ): Promise<unknown> {
-  const fields = { ...request }
+  const fields = Object.fromEntries(
+    Object.entries(request).filter(([, value]) => value !== undefined),
+  )
   const [verb, route] = http.split(' ') as [string, string]
   const split = splitPathFields(route, request)
   const path = route.replaceAll(/:(\w+)/g, (_match, field: string) => {

@@ -15,6 +15,8 @@ export interface Target {
   readonly tls?: Readonly<Record<string, string>>
   readonly token: Secret
   readonly timeoutMs: number
+  /** The value of `--request-id` with which the command can be repeated. */
+  readonly commandId?: string
 }
 
 /**
@@ -66,13 +68,16 @@ export async function sendRequest(
       const reason = foreign
         ? describeForeignAnswer(url, foreign)
         : `${url}: ${describeFailure(error as Error, timeoutMs)}`
-      if (verb !== 'GET' && !wasNeverSent((error as Error).cause)) throw unansweredError(reason)
+      if (verb !== 'GET' && !wasNeverSent((error as Error).cause))
+        throw unansweredError(target, reason)
       if (foreign) addressAdvice = foreignAnswerAdvice
       failures.push(reason)
       continue
     }
     if (response.ok) return responseBody
-    throw refusalError(url, verb, response, responseBody.error?.message)
+    if (response.status === 502 && verb !== 'GET')
+      throw unansweredError(target, `the leader behind ${url}`)
+    throw refusalError(url, response, responseBody.error?.message)
   }
   const reason = failures.join('; ')
   const remedy = adviseOnTls(reason) ?? adviseOnClose(reason) ?? addressAdvice
@@ -92,9 +97,8 @@ function describeFailure({ cause, name, message }: Error, timeoutMs: number): st
 }
 
 /** @param message absent if the body is not an error of the API. */
-function refusalError(url: string, verb: string, response: Response, message?: string): Error {
+function refusalError(url: string, response: Response, message?: string): Error {
   const { status } = response
-  if (status === 502 && verb !== 'GET') return unansweredError(`the leader behind ${url}`)
   const text = message ?? `${describeForeignAnswer(url, response)}; ${foreignAnswerAdvice}`
   // A follower forwards requests, so during a rolling upgrade the leader's release decides.
   const advice = text.startsWith('there is nothing at /api/')
@@ -120,10 +124,11 @@ function wasNeverSent(cause: unknown): boolean {
 }
 
 /** A change that may have taken effect is not sent to another node, because it could be applied twice. */
-function unansweredError(reason: string): Error {
+function unansweredError({ commandId }: Target, reason: string): Error {
   const remedies = [
     adviseOnTls(reason) ?? [],
     'run settee changes to see whether the change took effect',
+    commandId === undefined ? [] : `to repeat it safely, add --request-id ${commandId}`,
   ].flat()
   return cliError('SETTEE_CLI_UNANSWERED', `no answer came from ${reason}; ${remedies.join('; ')}`)
 }

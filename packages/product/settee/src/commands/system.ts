@@ -6,6 +6,7 @@
  *                          http://127.0.0.1:7091/#/transactions/127.0.0.1:8091:7
  */
 import { systemApi } from '@settee/boot/internal'
+import { formatTarget } from '@settee/boot/internal/api'
 import type { Chain, Change, Incident, Overview, TimelineEntry } from '@settee/boot/internal/api'
 import {
   formatAge,
@@ -19,6 +20,7 @@ import { print, printRed, renderFields, renderTable, section } from '@settee/boo
 import type { ModuleCli } from '@settee/boot/internal/cli'
 import { wrapText } from '@settee/kit/internal'
 import type { RunnableCommand } from '../cli/runnable-command.ts'
+import { revertCommand } from './revert.ts'
 import { verifyCommand } from './verify.ts'
 
 const { incidents, find, changes } = systemApi.methods
@@ -56,7 +58,11 @@ export function createSystemCli(
       changes: {
         async run({ isJson, client, requests: [request] }, runDefault) {
           if (isJson) return runDefault()
-          print(renderChanges(await client.call(changes, request), await loadCommands()))
+          const items = await client.call(changes, request)
+          print(renderChanges(items, await loadCommands()))
+          const oldestId = items.at(-1)?.id ?? 0
+          if (items.length === request!['limit'] && oldestId > 1)
+            print(`\nFor older changes, add --before ${oldestId}`)
         },
       },
       chain: { render: renderChain },
@@ -66,7 +72,7 @@ export function createSystemCli(
         render: renderChain,
       },
     },
-    commands: [verifyCommand],
+    commands: [revertCommand, verifyCommand],
   }
 }
 
@@ -172,25 +178,27 @@ function renderIncidents(consoleUrl: string, items: readonly Incident[]): string
 function renderChanges(items: readonly Change[], commands: readonly RunnableCommand[]): string {
   if (items.length === 0) return 'The change log is empty.'
   const entries = items.map((change) => {
-    const { module, at, by, why, before, after, outcome, refusal } = change
+    const { id, module, at, by, why, before, after, outcome, refusal, undo } = change
     const status = outcome === 'underWay' ? 'in progress' : outcome
     return renderEntry(at, [
       `${by}: ${describeChange(change, commands)}${inParentheses(why)}`,
       ...(before === '' ? [] : [`before: ${labelStatus(module, before)}`]),
       ...(after === '' ? [] : [`after: ${labelStatus(module, after)}`]),
       ...(outcome === 'done' ? [] : [refusal === '' ? status : `${status}: ${refusal}`]),
+      ...(undo === null ? [] : [`to revert: settee revert ${id}`]),
     ])
   })
   return entries.join('\n')
 }
 
-/** The message of a refused change is the summary of its method, which reads as if it had happened. */
+/** A refused change is named by its command. */
 function describeChange(change: Change, commands: readonly RunnableCommand[]): string {
   if (change.outcome !== 'refused') return change.message
   const command = commands.find(
     ({ api }) => api !== undefined && api.module === change.module && api.name === change.method,
   )
-  return command === undefined ? change.message : `tried ${command.words}`
+  if (command === undefined) return change.message
+  return `tried ${command.words} ${formatTarget(change.request)}`.trimEnd()
 }
 
 function inParentheses(why: string): string {
