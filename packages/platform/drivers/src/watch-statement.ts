@@ -57,7 +57,7 @@ export class WatchedStatement {
   constructor(watch: StatementWatch, text: unknown) {
     this.#watch = watch
     this.#startMs = watch.clock.monotonic()
-    const span = (this.#span = openStatementSpan(watch, text))
+    const span = (this.#span = openStatementSpan(watch, spanAbove(watch), text))
     this.context = {
       ...currentContext(),
       ...(span !== undefined && { span }),
@@ -84,11 +84,7 @@ export class WatchedStatement {
     metrics.statement.record((clock.monotonic() - this.#startMs) / 1000, this.#span)
     metrics.driver.record(this.#driverMs / 1000, this.#span)
     this.#span?.set('at.driver_ms', Math.floor(this.#driverMs * 100) / 100)
-    // Records the error code, because a database's error message may contain values.
-    const { errcode, errno, code } = (error ?? {}) as Record<string, string | number | undefined>
-    const status = isSetteeError(error) ? undefined : (errcode ?? errno ?? code)
-    if (status !== undefined) this.#span?.set('db.response.status_code', String(status))
-    this.#span?.end(error)
+    endStatementSpan(this.#span, error)
   }
 }
 
@@ -131,8 +127,13 @@ export function spanAbove({ tracer }: StatementWatch): Span | undefined {
   return tracer !== silentTracer && span?.isSampled === true ? span : undefined
 }
 
-function openStatementSpan(watch: StatementWatch, text: unknown): Span | undefined {
-  const parentSpan = spanAbove(watch)
+type SpanSource = Pick<StatementWatch, 'tracer' | 'system' | 'database' | 'digests'>
+
+export function openStatementSpan(
+  watch: SpanSource,
+  parentSpan: Span | undefined,
+  text: unknown,
+): Span | undefined {
   // An empty text only probes the state of a connection.
   if (parentSpan === undefined || text === '') return undefined
   const digest = typeof text === 'string' ? cachedDigestOf(watch, text) : 'a statement'
@@ -143,7 +144,16 @@ function openStatementSpan(watch: StatementWatch, text: unknown): Span | undefin
   return span
 }
 
-function cachedDigestOf({ digests, system }: StatementWatch, text: string): string {
+export function endStatementSpan(span: Span | undefined, error: unknown): void {
+  if (span === undefined) return
+  // Records the error code, because a database's error message may contain values.
+  const { errcode, errno, code } = (error ?? {}) as Record<string, string | number | undefined>
+  const status = isSetteeError(error) ? undefined : (errcode ?? errno ?? code)
+  if (status !== undefined) span.set('db.response.status_code', String(status))
+  span.end(error)
+}
+
+function cachedDigestOf({ digests, system }: SpanSource, text: string): string {
   if (text.length > maxDigestedLength) return digestOf(text, system)
   return digests.get(text) ?? remember(digests, maxDigests, text, digestOf(text, system))
 }

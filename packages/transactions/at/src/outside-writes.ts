@@ -6,7 +6,13 @@
  * driver, and the dialect analyses the rest (`outside-write.ts` in its folder).
  */
 import { outsideXid, type OutsideWrites } from '@settee/drivers/internal'
-import { currentContext, isSetteeError, type Logger } from '@settee/kit/internal'
+import {
+  currentContext,
+  silentTracer,
+  type Tracer,
+  isSetteeError,
+  type Logger,
+} from '@settee/kit/internal'
 import type { DatabaseSystem } from '@settee/sql/internal/text'
 import { badOption } from '@settee/tx/internal/resource'
 import { lockKeysOf, type LockableRecords } from './lock-keys.ts'
@@ -62,13 +68,16 @@ const laterWrite = /;\s*(?:insert|update|delete|replace|merge|truncate|call)\b/i
 
 export class OutsideWriteMonitor implements OutsideWrites {
   readonly isChecked: boolean
+  readonly tracer: Tracer
   /** Whether the dialect may be able to find the rows that functions write. */
   readonly #seesIndirectWrites: boolean
   /** Called before a schema change, so that seeds between migrations leave no outdated metadata. */
   readonly schemaListeners: Set<() => void> = new Set()
 
   /** @throws SETTEE_TX_BAD_OPTION. */
-  constructor({ respectGlobalLocks = true }: OutsideOptions, system?: DatabaseSystem) {
+  constructor(options: OutsideOptions & { readonly tracer?: Tracer }, system?: DatabaseSystem) {
+    const { respectGlobalLocks = true } = options
+    this.tracer = options.tracer ?? silentTracer
     if (typeof respectGlobalLocks !== 'boolean') {
       throw badOption(`respectGlobalLocks must be true or false, not ${String(respectGlobalLocks)}`)
     }

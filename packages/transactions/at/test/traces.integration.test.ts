@@ -158,6 +158,33 @@ async function checkWait(opened: Opened, statements: readonly string[]): Promise
   assert.deepEqual(wait?.attributes, { 'tx.lock': 'account:1', 'tx.lock.holder': holder })
 }
 
+/** Each statement has one span, whether or not it waits for global locks. */
+async function checkOutside(opened: Opened, database: string): Promise<void> {
+  const select = "SELECT id FROM account WHERE note = 'secret'"
+  await opened.query(select)
+  await runWithContext({ span: new Span('outside', '0') }, async () => {
+    await opened.query(select)
+    await assert.rejects(async () => opened.query('SELECT missing FROM account'), /missing/)
+    await opened.query(update)
+    for (const sql of ['BEGIN', select, update, 'COMMIT']) await opened.query(sql)
+  })
+  const selectDigest = 'SELECT id FROM account WHERE note = ?'
+  const spans = spansOf('outside')
+  assert.deepEqual(
+    spans.map(({ name, error }) => (error === undefined ? name : `failed: ${name}`)),
+    [
+      selectDigest,
+      'failed: SELECT missing FROM account',
+      updateDigest,
+      'BEGIN',
+      selectDigest,
+      updateDigest,
+      'COMMIT',
+    ],
+  )
+  assert.deepEqual(new Set(spans.map((one) => one.attributes['db.namespace'])), new Set([database]))
+}
+
 suite('traces', () => {
   before(async () => {
     ;[postgres, mysqlServer] = await Promise.all([startTestPostgres(), startTestMysql()])
@@ -186,6 +213,31 @@ suite('traces', () => {
         'settee_at_statement_seconds',
         'settee_at_undo_log_seconds',
       ])
+    })
+
+    test(`${name}: statements outside of global transactions`, async (t) => {
+      const opened = await open(`${name}_outside`)
+      t.after(() => opened.end())
+      // The pool of SQLite takes BEGIN only through a client.
+      await using client = new AsyncDisposableStack()
+      const connection =
+        name === 'sqlite' ? client.adopt(await opened.connect(), (one) => one.release()) : opened
+      recorded.length = 0
+      await checkOutside(connection, `${name}_outside`)
+    })
+  }
+
+  for (const [name, driver] of Object.entries({ mysql2, mariadb: mariadbDriver })) {
+    test(`${name}: a prepared statement on a pool, outside of global transactions`, async (t) => {
+      const pool = atMysql(tx, driver.createPool(await prepareMysql(`${name}_pool`)), options)
+      t.after(() => pool.end())
+      recorded.length = 0
+      const sql = 'SELECT id FROM account WHERE id = ?'
+      await runWithContext({ span: new Span('pool', '0') }, () => pool.execute(sql, [1]))
+      assert.deepEqual(
+        spansOf('pool').map((span) => span.name),
+        [sql],
+      )
     })
   }
 })

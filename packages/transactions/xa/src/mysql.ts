@@ -56,7 +56,11 @@ export function xa<Pool extends Mysql2PoolLike>(
   const limits = limitsOf(resources, options)
   const connectAt: ConnectAt = (session) => new XaConnection(environment, session)
   let xidOf: OutsideWrites['xidOf'] | undefined
-  const outsideWrites = { isChecked: true, xidOf: (text: unknown) => xidOf?.(text) }
+  const outsideWrites = {
+    isChecked: true,
+    tracer: resources.tracer,
+    xidOf: (text: unknown) => xidOf?.(text),
+  }
   const source = interceptMysql(pool, Object.assign(connectAt, { outsideWrites }))
   const name = source.address?.database
   if (name === undefined || source.isAlone) {

@@ -7,7 +7,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { branchXid } from '@settee/kit/internal'
 import { runAsCaller, bindListeners, keepContext, trackStatement } from '../caller-context.ts'
+import { findTracedSpan, openOutsideSpan, type EndSpan } from '../outside-span.ts'
 import { refuse } from '../refuse.ts'
+import { onSettled } from '../watch-statement.ts'
 import { StatementQueue } from './statement-queue.ts'
 import {
   describeBatch,
@@ -53,6 +55,8 @@ function bindBypass<Call extends (this: unknown, ...args: never[]) => unknown>(c
     return bypass.run(currentBypass, () => boundCall.apply(this, args))
   } as Call
 }
+
+const tracedCalls = new WeakSet<MariadbParameters>()
 
 const interceptions = new WeakMap<MariadbConnection, MariadbInterception>()
 
@@ -276,7 +280,15 @@ export class MariadbInterception {
         const xid = branchXid() ?? this.#connectAt.outsideWrites?.xidOf(parameters.sql)
         if (xid === undefined && !this.#isInUse) {
           this.session.noteStatement(parameters.sql)
-          method.call(this.#connection, parameters, resolve, reject)
+          const end = this.#openSpan(parameters)
+          if (end === undefined) method.call(this.#connection, parameters, resolve, reject)
+          else
+            method.call(
+              this.#connection,
+              parameters,
+              (result) => (end(), resolve(result)),
+              (error) => (end(error), reject(error)),
+            )
           return
         }
         const run: Run = (callParameters) => this.#callBypassed(method, callParameters)
@@ -285,11 +297,22 @@ export class MariadbInterception {
             return this.#handle({ ...describe(parameters, run), xid })
           }
           this.session.noteStatement(parameters.sql)
-          return run(parameters)
+          const end = this.#openSpan(parameters)
+          return end === undefined ? run(parameters) : onSettled(run(parameters), end)
         }
         this.#inOrder(work)(parameters, resolve, reject)
       })
     }
+  }
+
+  /** Traces a statement that is sent unchanged. It has one span, even if it needs several commands. */
+  #openSpan(parameters: MariadbParameters): EndSpan | undefined {
+    const { outsideWrites } = this.#connectAt
+    const parent = findTracedSpan(outsideWrites)
+    if (parent === undefined || tracedCalls.has(parameters)) return undefined
+    tracedCalls.add(parameters)
+    const database = ['mysql', this.session.address.database] as const
+    return openOutsideSpan(outsideWrites!, parent, database, parameters.sql)
   }
 
   /** Wraps `run` so that it starts when all earlier work on the connection has ended. */
@@ -354,14 +377,16 @@ export class MariadbInterception {
       const sql = parameters?.sql ?? undefined
       const xid = branchXid() ?? this.#connectAt.outsideWrites?.xidOf(sql)
       if (sql !== undefined) this.session.noteStatement(sql)
-      if (!this.#isInUse && (xid === undefined || sql === undefined)) {
+      const sendUnchanged = (): void => {
+        const end = sql === undefined ? undefined : this.#openSpan(parameters!)
+        if (end !== undefined) command.once('end', end)
         this.#send.call(this.#connection, command, expectsResponse)
-        return
       }
+      if (!this.#isInUse && (xid === undefined || sql === undefined)) return sendUnchanged()
       void this.#queue.enqueue(() => {
         const isHandled = xid !== undefined || this.#atConnection?.isOpen === true
         if (isHandled && sql !== undefined) return this.#handleCommand(command, xid)
-        this.#send.call(this.#connection, command, expectsResponse)
+        sendUnchanged()
       })
     })
   }

@@ -15,6 +15,7 @@ import {
   noteStatementError,
   trackStatement,
 } from '../caller-context.ts'
+import { findTracedSpan, openOutsideSpan } from '../outside-span.ts'
 import { refuse } from '../refuse.ts'
 import { StatementQueue } from './statement-queue.ts'
 import { Mysql2Call } from './mysql2-call.ts'
@@ -173,7 +174,7 @@ export class Mysql2Interception {
     const text = isPrepare(command) ? (command as { query?: unknown }).query : sqlOf(command)
     const xid = branchXid() ?? this.#connectAt.outsideWrites?.xidOf(text)
     if (xid === undefined && !this.#queue.isBusy && this.#atConnection?.isOpen !== true) {
-      this.session.noteUnhandled(command)
+      this.#noteUnhandled(command)
       send.call(connection, command)
       return command
     }
@@ -191,6 +192,18 @@ export class Mysql2Interception {
     if (isQuery(command)) void trackStatement(command.sql, trackedWork)
     else if (isExecute(command)) void trackStatement(undefined, trackedWork)
     return command
+  }
+
+  #noteUnhandled(command: Mysql2Command): void {
+    this.session.noteUnhandled(command)
+    const { outsideWrites } = this.#connectAt
+    const parent = findTracedSpan(outsideWrites)
+    if (parent === undefined || (!isQuery(command) && !isExecute(command))) return
+    const database = ['mysql', this.session.address.database] as const
+    const end = openOutsideSpan(outsideWrites!, parent, database, sqlOf(command))
+    const { onResult } = command
+    if (onResult === undefined) command.once('end', () => end())
+    else command.onResult = (error, ...rest) => (end(error), onResult.call(command, error, ...rest))
   }
 
   #notePrepared(command: Mysql2Command): void {
@@ -239,7 +252,7 @@ export class Mysql2Interception {
    * transactions.
    */
   async #sendUnchanged(command: Mysql2Command, send: Send): Promise<void> {
-    this.session.noteUnhandled(command)
+    this.#noteUnhandled(command)
     const ended = new Promise<void>((resolve) => command.once('end', () => resolve()))
     send.call(this.#connection, command)
     // Await only commands that affect the next command. The driver itself keeps all other commands

@@ -31,6 +31,7 @@ import {
   trackStatement,
 } from '../caller-context.ts'
 import type { Conflict } from '../lock-conflict.ts'
+import { findTracedSpan, openOutsideSpan } from '../outside-span.ts'
 import { outsideXid, type SeesOutsideWrites } from '../outside-writes.ts'
 import { refuse } from '../refuse.ts'
 import { inDriver, WatchedStatement, runForStatement } from '../watch-statement.ts'
@@ -255,6 +256,35 @@ export class PgConnection implements InternalQueryHost {
     if (xid === undefined && isOutside()) return
     const context = currentContext()
     this.#callers.set(query, { context, xid, isPooled: this.isPooled, isBound })
+    if (isPlainQuery && (xid ?? outsideXid) === outsideXid) this.#traceIfUnwatched(query, text)
+  }
+
+  /** Gives a query outside of global transactions a span, unless the mode has opened one for it. */
+  #traceIfUnwatched(query: DriverQuery, text: unknown): void {
+    const parent = findTracedSpan(this.#outsideWrites)
+    if (parent === undefined) return
+    const { submit, handleError, handleReadyForQuery } = query as unknown as Record<string, Method>
+    override(query, 'submit', (...args: unknown[]) => {
+      if (this.#statement === undefined) {
+        const end = openOutsideSpan(
+          this.#outsideWrites!,
+          parent,
+          ['postgresql', this.#client.database],
+          text,
+        )
+        override(
+          query,
+          'handleError',
+          (...rest: unknown[]) => (end(rest[0]), handleError!.apply(query, rest)),
+        )
+        override(
+          query,
+          'handleReadyForQuery',
+          (...rest: unknown[]) => (end(), handleReadyForQuery!.apply(query, rest)),
+        )
+      }
+      return submit!.apply(query, args)
+    })
   }
 
   /** Whether the connection is ready for a query. */

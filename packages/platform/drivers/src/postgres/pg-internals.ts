@@ -65,6 +65,7 @@ export interface DriverClient extends EventEmitter {
    * result.
    */
   readonly password?: unknown
+  readonly database?: string
   /** True when the server is ready for the next query. */
   readyForQuery?: boolean
   /** The driver emits `drain` only if this is true. */

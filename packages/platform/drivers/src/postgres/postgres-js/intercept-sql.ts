@@ -22,7 +22,7 @@ import { hookQueries, hasQueryHook, type Run } from './query-hook.ts'
 import { createOutsideRunFactory, outsideXidOf } from './outside-scope.ts'
 import { countExclusiveUse, leaseFromPool, needsLease } from './pool-leases.ts'
 import { toInternalQuery } from './query-text.ts'
-import { watchQuery } from './watch-query.ts'
+import { traceOutsideQuery, watchQuery } from './watch-query.ts'
 
 /**
  * Installs AT mode on the function; `pool` runs internal statements on its connections.
@@ -55,6 +55,7 @@ export function interceptSql(environment: SqlMode, pool: Connection, sql: JsRoot
 
   hookQueries(sql, async (query, send) => {
     const xid = branchXid() ?? outsideXidOf(environment, sql, query)
+    if (xid === undefined) traceOutsideQuery(environment, sql, query)
     if (xid === undefined || query.onlyDescribe === true) return send()
     const statement = watchQuery(environment, sql, query)
     const run = () => runWithMode({ environment, pool, sql, withLease }, query, xid)

@@ -11,6 +11,7 @@ import { copyInProgressError } from './copy-stream.ts'
 import type { JsQuery, JsRoot, JsSql } from './driver.ts'
 import type { Run } from './query-hook.ts'
 import { toInternalQuery } from './query-text.ts'
+import { traceOutsideQuery } from './watch-query.ts'
 
 /** Applies `outsideWrites.xidOf` to the text of a query. */
 export function outsideXidOf(
@@ -58,6 +59,7 @@ export function createOutsideRunFactory(environment: SqlMode, root: JsRoot): (sc
   return (scope) => (query, send) => {
     if (connection?.isCopying === true) return query.reject(copyInProgressError())
     const xid = outsideXidOf(environment, root, query)
+    traceOutsideQuery(environment, root, query)
     if (xid === undefined && queueTail === undefined) return send()
     const queuedRun = Promise.resolve(queueTail)
       .then(async () => {
