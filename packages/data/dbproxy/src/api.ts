@@ -2,7 +2,13 @@
  * The admin API of sharding: the rule sets that the control plane stores, and the reports of
  * proxies and sharded pools.
  */
-import { Applied, forOperators, requestFields, type Shown } from '@settee/boot/internal/api'
+import {
+  withPreconditions,
+  Applied,
+  forOperators,
+  requestFields,
+  type Shown,
+} from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -98,7 +104,7 @@ const ShardingStatus = v.object({
 })
 export type ShardingStatus = Shown<v.InferOutput<typeof ShardingStatus>>
 
-export const shardingApi = defineContract('settee.Sharding', {
+const contract = defineContract('settee.Sharding', {
   list: method({
     http: 'GET /rules',
     summary: 'List the sharding rule sets, which assign rows to shards.',
@@ -146,4 +152,12 @@ export const shardingApi = defineContract('settee.Sharding', {
     request: v.object({}),
     response: v.array(ShardingStatus),
   }),
+})
+
+export const shardingApi = withPreconditions(contract, {
+  set: {
+    read: 'show',
+    request: (rules) => ({ name: rules.name }),
+    select: ({ version }) => version,
+  },
 })

@@ -51,6 +51,10 @@ export const kvApi = defineContract('settee.Kv', {
     request: v.object({
       prefix: v.optional(requestFields.text('Only the names that begin with this text.', 8192), ''),
       limit: countUpTo(1000, 50),
+      skip: v.pipe(
+        requestFields.skip,
+        v.maxValue(100_000, 'must be at most 100000; give a longer prefix'),
+      ),
     }),
     response: v.object({ keys: v.array(Key), locks: v.array(Lock), hasMore: v.boolean() }),
   }),

@@ -35,11 +35,15 @@ export const kv: Module = defineModule({
             (store) => ({ store, failure: null }),
             (error) => ({ store: null, failure: url.isEmpty ? null : messageOf(error) }),
           ),
-        list: ({ prefix, limit }) =>
+        list: ({ prefix, limit, skip }) =>
           read(async (store) => {
-            const keys = await listKeys(store, prefix, limit)
-            const { locks, hasMore } = await listLocks(store, prefix, limit)
-            return { ...keys, locks, hasMore: hasMore || keys.hasMore }
+            const { keys, hasMore } = await listKeys(store, prefix, skip + limit)
+            const held = await listLocks(store, prefix, skip + limit)
+            return {
+              keys: keys.slice(skip),
+              locks: held.locks.slice(skip),
+              hasMore: hasMore || held.hasMore,
+            }
           }),
         async value({ key }) {
           const entry = await read((store) => store.get(key))

@@ -11,6 +11,7 @@ import {
 } from '@settee/console/internal/web'
 import {
   PageHead,
+  usePages,
   Panel,
   RecordTable,
   SearchField,
@@ -89,11 +90,14 @@ function Status({ ranges, members }: StoreStatus): ReactNode {
   )
 }
 
+const pageSize = 50
+
 function Browser({ prefix, openKey }: { prefix: string; openKey?: string | undefined }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   // Without a login, whoever can open the console is an admin.
   const isAdmin = (useUser()?.role ?? 'admin') === 'admin'
   const search = (next: string) => follow(linkTo('/kv', { prefix: next }), { replace: true })
+  const { cursor: skip = 0, pager } = usePages<number>(prefix)
   const keyCells: Cells<KeyRow> = {
     name: ({ key }) => (
       <a href={isAdmin ? linkTo('/kv', { prefix, key }) : undefined}>{formatKey(key)}</a>
@@ -110,12 +114,12 @@ function Browser({ prefix, openKey }: { prefix: string; openKey?: string | undef
     <>
       <SearchField label={t('search')} value={prefix} onChange={search} />
       {isAdmin && openKey !== undefined && <Value key={openKey} name={openKey} />}
-      <Loaded query={useAnswer(kv, 'list', { prefix }, true)}>
+      <Loaded query={useAnswer(kv, 'list', { prefix, limit: pageSize, skip }, true)}>
         {({ keys, locks, hasMore }) => (
           <>
-            {hasMore && <p className="quiet">{t('more')}</p>}
             <Table title="keys" rows={keys} cells={keyCells} />
             <Table title="locks" rows={locks} cells={lockCells} />
+            {pager(hasMore ? skip + pageSize : undefined)}
           </>
         )}
       </Loaded>

@@ -50,7 +50,7 @@ export const cli: ModuleCli<typeof stateApi.methods> = {
         ),
     },
     locks: {
-      render: ({ locks, total }) =>
+      render: ({ locks, total }, { skip }) =>
         paragraphs(
           renderTable(locks, {
             columns: {
@@ -63,11 +63,11 @@ export const cli: ModuleCli<typeof stateApi.methods> = {
             },
             empty: 'No locks.',
           }),
-          describeOmitted(total - locks.length, '--application or --text'),
+          describeOmitted(total - skip - locks.length, '--application, --text or --skip'),
         ),
     },
     sequences: {
-      render: ({ sequences, total }) =>
+      render: ({ sequences, total }, { skip }) =>
         paragraphs(
           renderTable(sequences, {
             columns: {
@@ -77,7 +77,7 @@ export const cli: ModuleCli<typeof stateApi.methods> = {
             },
             empty: 'No sequences.',
           }),
-          describeOmitted(total - sequences.length, '--application or --text'),
+          describeOmitted(total - skip - sequences.length, '--application, --text or --skip'),
         ),
     },
     release: {

@@ -29,7 +29,6 @@ export const stateMessages = defineMessages(
     releaseHint:
       '{owner} may still be working, and notices only at its next renewal. Until then, two owners may do the same work.',
     none: 'None.',
-    oldest: 'The oldest {shown} of {count}',
   },
   {
     nav: '状态与锁',
@@ -57,7 +56,6 @@ export const stateMessages = defineMessages(
     releaseHint:
       '{owner} 可能仍在工作，要到下次续约时才会发现。在此之前，两个持有者可能做同一件事。',
     none: '无。',
-    oldest: '共 {count} 个，显示最早的 {shown} 个',
   },
   { 'change.release': '释放了防护令牌为 {fencingToken} 的锁' },
 )

@@ -12,6 +12,7 @@ import {
   SearchField,
   useAnswer,
   useMessages,
+  usePages,
   UserText,
   useServerNow,
   type Column,
@@ -122,6 +123,7 @@ function Usages({ rows }: { readonly rows: readonly Usage[] }): ReactNode {
 function Locks({ application, text }: Filter): ReactNode {
   const { t, format } = useMessages(stateMessages)
   const now = useServerNow()
+  const pages = usePages<number>(JSON.stringify([application, text]))
   const columns: readonly Column<Lock>[] = [
     { key: 'name', title: t('name'), place: 'lead', render: (row) => <UserText text={row.name} /> },
     useApplicationColumn(),
@@ -149,12 +151,13 @@ function Locks({ application, text }: Filter): ReactNode {
   ]
   return (
     <Panel title={t('lockCount')}>
-      <Loaded query={useAnswer(state, 'locks', { application, text })}>
+      <Loaded query={useAnswer(state, 'locks', { application, text, skip: pages.cursor })}>
         {({ locks, total }) => (
           <Rows
             label={t('lockCount')}
             columns={columns}
             rows={locks}
+            pages={pages}
             total={total}
             rowKey={(row) => row.fencingToken}
           />
@@ -166,6 +169,7 @@ function Locks({ application, text }: Filter): ReactNode {
 
 function Sequences({ application, text }: Filter): ReactNode {
   const { t } = useMessages(stateMessages)
+  const pages = usePages<number>(JSON.stringify([application, text]))
   const columns: readonly Column<Sequence>[] = [
     { key: 'name', title: t('name'), place: 'lead', render: (row) => <UserText text={row.name} /> },
     useApplicationColumn(),
@@ -173,12 +177,13 @@ function Sequences({ application, text }: Filter): ReactNode {
   ]
   return (
     <Panel title={t('sequenceCount')}>
-      <Loaded query={useAnswer(state, 'sequences', { application, text })}>
+      <Loaded query={useAnswer(state, 'sequences', { application, text, skip: pages.cursor })}>
         {({ sequences, total }) => (
           <Rows
             label={t('sequenceCount')}
             columns={columns}
             rows={sequences}
+            pages={pages}
             total={total}
             rowKey={(row) => `${row.application}||${row.name}`}
           />
@@ -189,16 +194,18 @@ function Sequences({ application, text }: Filter): ReactNode {
 }
 
 function Rows<Row>(
-  props: ComponentProps<typeof RecordTable<Row>> & { readonly total: number },
+  props: ComponentProps<typeof RecordTable<Row>> & {
+    readonly total: number
+    readonly pages: ReturnType<typeof usePages<number>>
+  },
 ): ReactNode {
   const { t } = useMessages(stateMessages)
-  const { total: count, ...table } = props
-  const shown = table.rows.length
-  if (shown === 0) return <p className="quiet">{t('none')}</p>
+  const { total, pages, ...table } = props
+  const end = (pages.cursor ?? 0) + table.rows.length
   return (
     <>
-      <RecordTable {...table} />
-      {count > shown && <p className="quiet">{t('oldest', { shown, count })}</p>}
+      {table.rows.length === 0 ? <p className="quiet">{t('none')}</p> : <RecordTable {...table} />}
+      {pages.pager(end < total ? end : undefined)}
     </>
   )
 }

@@ -63,6 +63,9 @@ export const TimelineEntry = forOperators(
 )
 export type TimelineEntry = ShownBy<typeof TimelineEntry>
 
+/** The maximum number of entries in one response of `find`. */
+export const timelinePageLength = 500
+
 /** The fields of a timeline entry that a module provides. The process adds the others. */
 export type TimelineEvent = Pick<
   TimelineEntry,
@@ -260,6 +263,7 @@ export const requestFields = {
   text,
   whole: wholeNumber,
   flag,
+  skip: v.optional(wholeNumber('Leave out this many entries, to see the next page.'), 0),
   dryRun: flag('Validate the request and show the difference, but change nothing.'),
   ifVersion: v.optional(
     wholeNumber('Apply only if this is still the current version; 0 means that none exists yet.'),
@@ -323,14 +327,18 @@ export const systemApi = defineContract('settee.System', {
   }),
   find: method({
     http: 'GET /find',
-    summary: 'Show the timeline of an xid, a business key or a name.',
+    summary: 'Show the timeline of an id, a business key, an attribute or a name.',
     request: v.object({
       key: v.pipe(
         v.string(),
         v.trim(),
         v.minLength(1),
         v.maxLength(200),
-        v.description('An xid, a business key such as order-42, or a name.'),
+        v.description('An id, a business key such as order-42, NAME=VALUE, or a part of a name.'),
+      ),
+      skip: v.optional(
+        wholeNumber('Leave out this many of the newest entries, to see older ones.'),
+        0,
       ),
     }),
     response: v.array(TimelineEntry),

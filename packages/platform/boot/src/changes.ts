@@ -66,7 +66,7 @@ export interface ChangeLog {
   lastIdOf(module: string): number
   /** @internal */
   listPending(): readonly (Pending & { readonly change: Change })[]
-  /** Records the outcome of a pending change. @internal */
+  /** Records the outcome of a pending change, or the later failure of one that was done. @internal */
   settle(id: number, outcome: Outcome): Promise<void>
   /** The status of the hash chain. The start and the end of a change are one link each. */
   readonly chain: Chain
@@ -169,7 +169,9 @@ export function createChangeLog(
         return { ...stored.pending!, change: show(stored) }
       }),
     async settle(id, outcome) {
-      if (!machine.pendingIds.has(id) || runningIds.has(id)) return
+      const hasFailedLater =
+        outcome.outcome === 'failed' && machine.changes.get(id)?.outcome === 'done'
+      if (!(machine.pendingIds.has(id) || hasFailedLater) || runningIds.has(id)) return
       runningIds.add(id)
       try {
         const head = await append({ kind: 'end', id, end: toStoredOutcome(outcome) })

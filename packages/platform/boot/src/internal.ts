@@ -15,6 +15,7 @@ export type { HeldModule, Installation, RepeatableKind } from './installation.ts
 export type { InstallationPosition } from './api.ts'
 export type { Outcome } from './changes.ts'
 export type { OutcomeSource } from './pending-changes.ts'
+export { describeMoreMatches, hasPart } from './timeline.ts'
 export { withCurrentReverts } from './subjects.ts'
 export { getText } from './get-text.ts'
 export { hasQueryFailure } from './choose-node.ts'

@@ -33,6 +33,6 @@ export function lazyHandlers<Offered extends Methods>(
   const handlers = Object.keys(api.methods).map((name) => [name, handlerOf(name)])
   return {
     handlers: Object.fromEntries(handlers) as ApiHandlers<Offered>,
-    timeline: async (key) => (await load()).timeline(key),
+    timeline: async (key, isLoose) => (await load()).timeline(key, isLoose),
   }
 }

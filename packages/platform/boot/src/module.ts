@@ -327,8 +327,15 @@ export interface ModuleInstance<Offered extends Methods = Methods> extends Setti
   ): readonly string[]
   /** Returns the module's open incidents: the problems that need an operator. */
   incidents?(): readonly Omit<Incident, 'module'>[]
-  /** Returns the events that belong to `key`, which is an xid, a business key or a name. */
-  timeline?(key: string): readonly TimelineEvent[] | Promise<readonly TimelineEvent[]>
+  /**
+   * Returns the events that belong to `key`, which is an id, a business key, `name=value` or a name.
+   * @param isLoose is set in a second search, if no module has found anything. A slower search for
+   *   a part of an id is then worthwhile.
+   */
+  timeline?(
+    key: string,
+    isLoose?: boolean,
+  ): readonly TimelineEvent[] | Promise<readonly TimelineEvent[]>
 }
 
 /** The response of a route in {@link ModuleInstance.texts}. */

@@ -9,12 +9,9 @@ import {
   type ListenerInfo,
   type Incident,
   type Overview,
-  type TimelineEntry,
-  type TimelineEvent,
 } from './api.ts'
 import type { AppOptions } from './app-types.ts'
 import { setVerifier } from './control-plane-addresses.ts'
-import { readDurably } from './durable-reads.ts'
 import { bootError } from './errors.ts'
 import { findInstallation } from './installation.ts'
 import { KnownInstallation } from './known-installation.ts'
@@ -28,9 +25,7 @@ import {
 } from './module.ts'
 import { watchPendingChanges } from './pending-changes.ts'
 import { withCurrentReverts } from './subjects.ts'
-
-/** The maximum number of entries in a timeline. */
-const maxTimelineLength = 500
+import { findTimeline } from './timeline.ts'
 
 export function systemModule({ version = '' }: AppOptions): Module {
   return defineModule({
@@ -86,12 +81,15 @@ export function systemModule({ version = '' }: AppOptions): Module {
             node: nodeOf(ctx),
           }),
           incidents,
-          find: ({ key }) => timelineOf(ctx, key, incidents),
+          find: ({ key, skip }) => findTimeline(ctx, key, skip, incidents),
           changes: ({ limit, before }) => withCurrentReverts(ctx, ctx.changes.list(limit, before)),
           chain: () => ctx.changes.chain,
           exportChanges: () => ctx.changes.export(),
-          noteBreak({ mark }) {
+          noteBreak({ mark }, { describe }) {
             const { chain } = ctx.changes
+            describe({
+              message: `acknowledged the break at link ${chain.break?.link} of the change log`,
+            })
             if (chain.break?.mark === mark) return chain
             throw bootError('SETTEE_HTTP_NOT_FOUND', 'the chain has no break with this mark')
           },
@@ -110,6 +108,8 @@ export interface InternalModuleInstance extends ModuleInstance {
     readonly inIncident: (incident: Incident) => Incident
     readonly inError: (error: unknown) => unknown
   }
+  /** Corrects the start of the open incidents, which may be earlier than the start of the process. */
+  dateIncidents?(incidents: readonly Incident[]): readonly Incident[]
   /** Whether nothing uses the module at present. The console then folds its section away. */
   isUnused?(): boolean
   /** Suspends an open module while another instance has the embedded control plane. */
@@ -230,91 +230,13 @@ export function createIncidentReader({ modules, clock }: AppContext): () => read
     }
   }
   return () => {
-    const incidents = modules.flatMap(read).toSorted((one, other) => one.since - other.since)
+    const reported = modules.flatMap(read)
+    const dater = modules.find(
+      ({ instance, leaderProxy }) => !leaderProxy && 'dateIncidents' in instance,
+    )
+    const dated = (dater?.instance as InternalModuleInstance | undefined)?.dateIncidents!(reported)
+    const incidents = (dated ?? reported).toSorted((one, other) => one.since - other.since)
     const flagNames = flagNamesOf({ modules })
     return flagNames === undefined ? incidents : incidents.map(flagNames.inIncident)
   }
-}
-
-async function timelineOf(
-  ctx: AppContext,
-  key: string,
-  incidents: () => readonly Incident[],
-): Promise<readonly TimelineEntry[]> {
-  const { modules, changes } = ctx
-  const events = await Promise.all(
-    modules.map(async (running) =>
-      (await readTimeline(ctx, running, key)).map((entry) => ({
-        module: running.module.name,
-        ...entry,
-      })),
-    ),
-  )
-  const changeEvents = changes
-    .list(maxTimelineLength)
-    .filter(({ request }) => Object.values(request).includes(key))
-    .map(({ at, module, method, request, message, by, why }) => ({
-      at,
-      module,
-      kind: `change.${method}`,
-      message,
-      subject: by,
-      why,
-      values: Object.fromEntries(
-        Object.entries(request).map(([name, value]) => [name, String(value)]),
-      ),
-      page: '/changes',
-    }))
-  const allEvents = [...events.flat(), ...changeEvents].toSorted((one, other) => one.at - other.at)
-  const entries = mergeRepeats(allEvents)
-  // An incident is attached to the last entry that links to the same page.
-  const blockedEntries = new Set(
-    incidents().map(({ page }) => entries.findLast((entry) => entry.page === page)),
-  )
-  return entries
-    .slice(-maxTimelineLength)
-    .map((entry) => ({ ...entry, needsOperator: blockedEntries.has(entry) }))
-}
-
-/**
- * Reads the timeline of one module. A failure becomes an entry of its own, so that the events of
- * the other modules are still shown, and this module does not appear to have no events.
- */
-async function readTimeline(
-  { clock }: AppContext,
-  running: RunningModule,
-  key: string,
-): Promise<readonly TimelineEvent[]> {
-  const {
-    module: { name },
-    instance,
-    leaderProxy,
-  } = running
-  try {
-    if (leaderProxy && instance.timeline) throw new Error('it is starting on a new leader')
-    if (instance.timeline === undefined) return []
-    return (await readDurably(running, clock, () => instance.timeline!(key))) ?? []
-  } catch (error) {
-    const message = `the events of module "${name}" could not be read`
-    const why = messageOf(error)
-    return [{ at: clock.now(), kind: 'untold', message, subject: name, why, values: {}, page: '/' }]
-  }
-}
-
-type MergedEntry = Omit<TimelineEntry, 'needsOperator'>
-
-/** Merges consecutive equal events, such as retries, so that they do not hide the others. */
-function mergeRepeats(
-  timelineEvents: readonly (TimelineEvent & { readonly module: string })[],
-): readonly MergedEntry[] {
-  const entries: MergedEntry[] = []
-  for (const event of timelineEvents) {
-    const last = entries.at(-1)
-    const isRepeated =
-      last !== undefined &&
-      (['module', 'message', 'subject', 'why'] as const).every((name) => last[name] === event[name])
-    if (isRepeated) entries.splice(-1, 1, { ...last, count: last.count + 1, lastAt: event.at })
-    else entries.push({ ...event, count: 1, lastAt: event.at })
-  }
-  return entries
 }

@@ -2,7 +2,7 @@
  * The admin API of the cluster. This file has no Node imports, so that the console and the command
  * line can share it.
  */
-import { requestFields, type ShownBy } from '@settee/boot/internal/api'
+import { withPreconditions, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -73,7 +73,7 @@ export type Nodes = ShownBy<typeof Nodes>
 
 const Outcome = v.object({ outcome: v.string() })
 
-export const clusterApi = defineContract('settee.Cluster', {
+const contract = defineContract('settee.Cluster', {
   nodes: method({
     http: 'GET /nodes',
     summary: 'List the nodes as the node that is asked sees them; works without a leader.',
@@ -115,3 +115,13 @@ export const clusterApi = defineContract('settee.Cluster', {
     response: Outcome,
   }),
 })
+
+export const clusterApi = withPreconditions(contract, {
+  stepDown: { read: 'nodes', select: ({ epoch }) => epoch },
+  addMember: { read: 'nodes', select: listMemberNames },
+  removeMember: { read: 'nodes', select: listMemberNames },
+})
+
+function listMemberNames({ raft }: Nodes): readonly string[] {
+  return (raft?.members ?? []).map(({ name }) => name).toSorted()
+}

@@ -1,5 +1,5 @@
 /** The config module of the control plane. */
-import { defineModule, type AppContext, type Module } from '@settee/boot/internal'
+import { defineModule, hasPart, type AppContext, type Module } from '@settee/boot/internal'
 import { connectedProcessesOf } from '@settee/boot/internal/reports'
 import { assert, type Timer, hostSetting } from '@settee/kit/internal'
 import { configApi } from './api.ts'
@@ -97,8 +97,12 @@ export const config: Module = defineModule({
       },
       incidents: () =>
         allDocuments().flatMap((one) => (isSettings(one) ? findIncidents(components, one) : [])),
-      timeline: (name) =>
-        allDocuments().flatMap((one) => (one.key.dataId === name ? listTimelineEvents(one) : [])),
+      timeline: (name, isLoose) =>
+        allDocuments().flatMap((one) =>
+          one.key.dataId === name || (isLoose && isSettings(one) && hasPart(one.key.dataId, name))
+            ? listTimelineEvents(one)
+            : [],
+        ),
       recordOf,
       handlers: createHandlers(components),
     }

@@ -1,7 +1,7 @@
 /**
  * The admin API of traces, for the console and the command line. The browser imports this file too.
  */
-import { forOperators, countUpTo, type ShownBy } from '@settee/boot/internal/api'
+import { forOperators, countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -150,8 +150,8 @@ export const observeApi = defineContract('settee.Observe', {
     summary: 'List traces, newest first.',
     request: v.object({
       service: text('Only traces that involve this service.'),
-      name: text('Only traces with a span of this name, such as account.debit.'),
-      key: text('An xid, a business key, or an attribute as name=value.'),
+      name: text('Only traces with a span of this name or, failing that, with this part in it.'),
+      key: text('A trace id, an xid, a business key, or an attribute as name=value.'),
       minDurationMs: v.optional(
         v.pipe(v.number(), v.minValue(0), v.description('Minimum duration, in ms.')),
         0,
@@ -198,6 +198,7 @@ export const observeApi = defineContract('settee.Observe', {
       service: text('Only operations of this service.'),
       minutes,
       limit: countUpTo(500, 100),
+      skip: requestFields.skip,
     }),
     response: v.array(Operation),
   }),

@@ -137,7 +137,7 @@ export const observeAll: Module = defineModule({
         const { address, stats } = thread
         return [{ address, protocol: 'OTLP', connectionCount: stats.connectionCount }]
       },
-      timeline: (key) => findTraceEvents(finder, key),
+      timeline: (key, isLoose) => findTraceEvents(finder, key, isLoose),
       handlers: createTraceHandlers(thread, finder, ctx.clock),
     }
   },

@@ -12,7 +12,7 @@ export const en = {
   'list.anyDuration': 'Any duration',
   'list.slower': 'Slower than {duration}',
   'list.name': 'Span name, such as account.debit',
-  'list.key': 'xid, business key or name=value',
+  'list.key': 'Trace id, xid, key or name=value',
   'list.businessKey': 'Business key',
   'list.trace': 'Trace',
   'list.duration': 'Duration',
@@ -26,7 +26,7 @@ export const en = {
     'Traces are sampled: failed and slow traces are always kept, but only some of the others.',
   'list.clearFilter': 'Show all',
   'list.emptyTitle': 'No traces yet',
-  'list.emptyHint': 'A service exports its traces automatically once it is called:',
+  'list.emptyHint': 'An application exports a trace for each call, message and job:',
   'list.emptyOtlp': 'Any OpenTelemetry SDK can export traces here too:',
 
   'trace.id': 'trace ID',

@@ -22,7 +22,7 @@ import { useCallStatsColumns } from './call-stats.tsx'
 import { MapPicture } from './map-picture.tsx'
 import { NoTraces } from './no-traces.tsx'
 import { ObserveTabs } from './observe-tabs.tsx'
-import { defaultMinutes, minutesOf } from './period.ts'
+import { defaultMinutes, minutesOf, periodFields } from './period.ts'
 import { pageMessages } from './page-messages.ts'
 import './section.css'
 
@@ -35,7 +35,7 @@ export function MapPage({ fields }: PageProps): ReactNode {
     <>
       <PageHead title={t('tab.map')} />
       <div className="toolbar">
-        <ObserveTabs current="/map" />
+        <ObserveTabs current="/map" minutes={minutes} />
         <TimeRangePicker
           page="/map"
           fields={{}}
@@ -45,7 +45,8 @@ export function MapPage({ fields }: PageProps): ReactNode {
       </div>
       <Loaded query={query}>
         {(map) => {
-          if (map.services.length + map.calls.length > 0) return <MapView map={map} />
+          if (map.services.length + map.calls.length > 0)
+            return <MapView map={map} minutes={minutes} />
           if (store.data?.spanCount === 0) return <NoTraces />
           return <EmptyState title={t('map.quiet')} hint={t('map.quietHint')} />
         }}
@@ -54,15 +55,21 @@ export function MapPage({ fields }: PageProps): ReactNode {
   )
 }
 
-function MapView({ map }: { readonly map: ServiceMap }): ReactNode {
+function MapView({
+  map,
+  minutes,
+}: {
+  readonly map: ServiceMap
+  readonly minutes: number
+}): ReactNode {
   const { t } = useMessages(pageMessages)
   return (
     <>
-      <MapPicture map={map} />
+      <MapPicture map={map} minutes={minutes} />
       <Panel title={t('map.services')} className="flows">
         <RecordTable
           label={t('map.services')}
-          columns={useServiceColumns(map.windowMs)}
+          columns={useServiceColumns(map.windowMs, minutes)}
           rows={map.services}
           rowKey={({ name }) => name}
         />
@@ -84,7 +91,7 @@ function MapView({ map }: { readonly map: ServiceMap }): ReactNode {
 type Service = ServiceMap['services'][number]
 type Call = ServiceMap['calls'][number]
 
-function useServiceColumns(windowMs: number): readonly Column<Service>[] {
+function useServiceColumns(windowMs: number, minutes: number): readonly Column<Service>[] {
   const { t } = useMessages(pageMessages)
   return [
     {
@@ -92,7 +99,10 @@ function useServiceColumns(windowMs: number): readonly Column<Service>[] {
       title: t('list.service'),
       place: 'lead',
       render: ({ name }) => (
-        <a className="row-link" href={linkTo('/map/:service', { service: name })}>
+        <a
+          className="row-link"
+          href={linkTo('/map/:service', { service: name, ...periodFields(minutes) })}
+        >
           {shortText(name)}
         </a>
       ),

@@ -9,6 +9,7 @@ import type { ServiceMap } from '../src/api.ts'
 import { useCallStatsFormatter, type CallStatsFormatter } from './call-stats.tsx'
 import { errorToneOf } from './error-tone.ts'
 import { layOutMap, type MapArrow, type MapNode, type NodeBox } from './map-layout.ts'
+import { periodFields } from './period.ts'
 import { pageMessages } from './page-messages.ts'
 
 /** Up to this many arrows, all labels are shown. */
@@ -16,7 +17,13 @@ const maxLabels = 14
 /** A diagram that would have to be smaller than this to fit is scrolled instead. */
 const minZoom = 0.7
 
-export function MapPicture({ map }: { readonly map: ServiceMap }): ReactNode {
+export function MapPicture({
+  map,
+  minutes,
+}: {
+  readonly map: ServiceMap
+  readonly minutes: number
+}): ReactNode {
   const { t } = useMessages(pageMessages)
   const [frame, frameWidth] = useWidth<HTMLElement>()
   const layout = useMemo(() => layOutMap(map, frameWidth), [map, frameWidth])
@@ -53,6 +60,7 @@ export function MapPicture({ map }: { readonly map: ServiceMap }): ReactNode {
               node={node}
               box={layout.box}
               isCalled={layout.arrows.some(({ call }) => call.to === node.name)}
+              minutes={minutes}
               stats={map.services.find(({ name }) => name === node.name)}
               formatter={formatter}
               onFocus={setFocus}
@@ -125,6 +133,7 @@ function ArrowLabel(props: {
 }
 
 function Service(props: {
+  readonly minutes: number
   readonly node: MapNode
   readonly box: NodeBox
   readonly isCalled: boolean
@@ -157,7 +166,7 @@ function Service(props: {
   return (
     <a
       {...nodeProps}
-      href={linkTo('/map/:service', { service: name })}
+      href={linkTo('/map/:service', { service: name, ...periodFields(props.minutes) })}
       data-tone={stats && errorToneOf(stats)}
       onFocus={() => onFocus(name)}
       onBlur={() => onFocus(undefined)}

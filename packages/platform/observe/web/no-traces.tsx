@@ -6,12 +6,10 @@ import type { ReactNode } from 'react'
 import { observe } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 
-const setteeSnippet = `import { createApp } from '@settee/boot'
-import { observe } from '@settee/observe/module'
+const snippet = `import { createApp, schedule } from 'settee'
 
-await createApp({ name: 'greeter' })
-  .use(observe)
-  .use(serve(greeter, { hello: (name) => \`Hello, \${name}\` }))
+await createApp({ name: 'reports' })
+  .use(schedule('greet', { cron: '* * * * * *' }, () => console.log('Hello')))
   .run()`
 
 export function NoTraces(): ReactNode {
@@ -19,7 +17,7 @@ export function NoTraces(): ReactNode {
   const { data } = useAnswer(observe, 'store')
   return (
     <EmptyState title={t('list.emptyTitle')} hint={t('list.emptyHint')}>
-      <CodeSnippet code={setteeSnippet} />
+      <CodeSnippet code={snippet} />
       {data === undefined || data.otlpAddress === '' ? null : (
         <>
           <p>{t('list.emptyOtlp')}</p>

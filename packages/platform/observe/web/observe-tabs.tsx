@@ -2,9 +2,12 @@
 import { FilterLinks, linkTo, useMessages } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import { pageMessages } from './page-messages.ts'
+import { defaultMinutes, periodFields } from './period.ts'
 
 export function ObserveTabs(props: {
   readonly current: '/traces' | '/map' | '/statements'
+  /** The period that the map and the statements keep. */
+  readonly minutes?: number
 }): ReactNode {
   const { t } = useMessages(pageMessages)
   const tabs = [
@@ -16,7 +19,7 @@ export function ObserveTabs(props: {
     <FilterLinks
       label={t('nav')}
       links={tabs.map(([page, name]) => ({
-        to: linkTo(page),
+        to: linkTo(page, page === '/traces' ? {} : periodFields(props.minutes ?? defaultMinutes)),
         name,
         isCurrent: page === props.current,
       }))}

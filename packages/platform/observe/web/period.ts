@@ -3,6 +3,11 @@ import { defaultPresets, timeRangeOf, type PageProps } from '@settee/console/int
 
 export const defaultMinutes = 15
 
+/** The fields with which a link keeps the chosen period. */
+export function periodFields(minutes: number): { readonly minutes: number | undefined } {
+  return { minutes: minutes === defaultMinutes ? undefined : minutes }
+}
+
 export function minutesOf(fields: PageProps['fields']): number {
   return defaultPresets.find((preset) => preset === timeRangeOf(fields).minutes) ?? defaultMinutes
 }

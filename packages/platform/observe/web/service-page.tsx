@@ -24,7 +24,8 @@ import { Marks, useChangeMarks } from './changes.tsx'
 import { useCallStatsFormatter } from './call-stats.tsx'
 import { Operations } from './operations.tsx'
 import { fillIntervals } from './fill-intervals.ts'
-import { defaultMinutes, minutesOf } from './period.ts'
+import { useOperations } from './use-operations.ts'
+import { defaultMinutes, minutesOf, periodFields } from './period.ts'
 import { pageMessages } from './page-messages.ts'
 import './section.css'
 
@@ -35,11 +36,11 @@ export function ServicePage({ fields }: PageProps): ReactNode {
   const { service = '', name = '' } = fields
   const minutes = minutesOf(fields)
   const series = useAnswer(observe, 'series', { service, name, minutes }, true)
-  const operations = useAnswer(observe, 'operations', { service, minutes }, true)
+  const { query: operations, pager } = useOperations({ service, minutes })
   useTitle(service)
   return (
     <>
-      <BackLink to={linkTo('/map')}>{t('tab.map')}</BackLink>
+      <BackLink to={linkTo('/map', periodFields(minutes))}>{t('tab.map')}</BackLink>
       <div className="toolbar">
         <div className="page-head">
           <h1>{shortText(service, 200)}</h1>
@@ -71,6 +72,7 @@ export function ServicePage({ fields }: PageProps): ReactNode {
       <Loaded query={operations}>
         {(rows) => <Operations operations={rows} minutes={minutes} />}
       </Loaded>
+      {pager}
     </>
   )
 }

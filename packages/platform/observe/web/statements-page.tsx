@@ -4,30 +4,26 @@ import {
   Loaded,
   PageHead,
   TimeRangePicker,
-  useAnswer,
   useMessages,
   type PageProps,
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
-import { observe } from './api.ts'
 import { ObserveTabs } from './observe-tabs.tsx'
 import { Operations } from './operations.tsx'
+import { useOperations } from './use-operations.ts'
 import { defaultMinutes, minutesOf } from './period.ts'
 import { pageMessages } from './page-messages.ts'
 import './section.css'
 
-/** The API's maximum. The operations with the least total time are omitted. */
-const limit = 500
-
 export function StatementsPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
   const minutes = minutesOf(fields)
-  const query = useAnswer(observe, 'operations', { minutes, limit }, true)
+  const { query, pager } = useOperations({ minutes })
   return (
     <>
       <PageHead title={t('statements.title')} />
       <div className="toolbar">
-        <ObserveTabs current="/statements" />
+        <ObserveTabs current="/statements" minutes={minutes} />
         <TimeRangePicker
           page="/statements"
           fields={{}}
@@ -47,6 +43,7 @@ export function StatementsPage({ fields }: PageProps): ReactNode {
           )
         }}
       </Loaded>
+      {pager}
     </>
   )
 }

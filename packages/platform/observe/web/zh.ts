@@ -14,7 +14,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'list.anyDuration': '任意耗时',
   'list.slower': '超过 {duration}',
   'list.name': 'Span 名称，如 account.debit',
-  'list.key': 'xid、业务键或 name=value',
+  'list.key': '链路 ID、xid、业务键或 name=value',
   'list.businessKey': '业务键',
   'list.trace': '链路',
   'list.duration': '耗时',
@@ -27,7 +27,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'list.noMatchHint': '链路经过采样：失败和缓慢的链路总会保留，其余的只保留一部分。',
   'list.clearFilter': '显示全部',
   'list.emptyTitle': '还没有链路',
-  'list.emptyHint': '服务一旦被调用，就会自动上报链路：',
+  'list.emptyHint': '应用会为每次调用、每条消息和每个任务上报链路：',
   'list.emptyOtlp': '任何 OpenTelemetry SDK 也可以上报：',
 
   'trace.id': '链路 ID',

@@ -29,6 +29,7 @@ import { backup } from './backup/module.ts'
 import { disk } from './disk.ts'
 import { format } from './format/module.ts'
 import { guard } from './guard-rules.ts'
+import { incidentAges } from './incident-ages.ts'
 import { installation } from './installation/module.ts'
 import { nacos } from './nacos-naming.ts'
 import { folderCheck, metricsOnly } from './registry-alone.ts'
@@ -50,6 +51,7 @@ export const services: readonly Module[] = [
   accessServer,
   application,
   config,
+  incidentAges,
   guard,
   meshServer,
   runtimeServer,

@@ -49,6 +49,7 @@ export function createHandlers({
         throw badChange(`the limit of ${maxSetCount} rule sets has been reached`)
       }
       const { rules, changes } = planChange(name, currentRules, values, inPlace)
+      describe({ message: `left the sharding rules "${name}" unchanged` })
       if (dryRun || changes.length === 0) return { version, changes }
       if (!(await propose({ version: version + 1, rules }))) throw conflictError()
       describe({ message: `set the sharding rules "${name}"`, ...differenceOf(changes) })

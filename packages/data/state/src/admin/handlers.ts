@@ -43,15 +43,16 @@ export function createHandlers(
         .toSorted((one, other) => other.sizeBytes - one.sizeBytes)
       return { applications, sizeBytes, maxBytes, maxApplicationBytes }
     },
-    locks({ limit, ...filter }) {
+    locks({ limit, skip, ...filter }) {
       const held = listHeldLocks().filter(([key]) => matches(key, filter))
-      return { locks: held.slice(0, limit).map(rowOf), total: held.length }
+      return { locks: held.slice(skip, skip + limit).map(rowOf), total: held.length }
     },
-    sequences({ limit, ...filter }) {
+    sequences({ limit, skip, ...filter }) {
       const { sequences: all, usages } = server.state
       const { application, text } = filter
       const findAll = () => all.entries().filter(([key]) => matches(key, filter))
       const sequences = findAll()
+        .drop(skip)
         .take(limit)
         .map(([key, last]) => ({ ...splitKey(key), last: String(last) }))
         .toArray()
@@ -72,7 +73,7 @@ export function createHandlers(
       }
       const row = rowOf(found!)
       describe({
-        message: `Released the lock ${quote(row.name)} of ${quote(row.application)}, which ${quote(row.owner)} held.`,
+        message: `released the lock ${quote(row.name)} of ${quote(row.application)}, which ${quote(row.owner)} held`,
       })
       return row
     },

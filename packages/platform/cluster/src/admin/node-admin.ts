@@ -96,8 +96,9 @@ function createActionHandlers(node: NodeView): Omit<ApiHandlers<ClusterMethods>,
       if (requestedAddress !== '' && requestedAddress !== address) {
         const text = `the leader is ${address}, not ${requestedAddress}`
         // An interrupted command may have made that node step down.
-        if (node.peers.some((peer) => peer.address === requestedAddress)) return { outcome: text }
-        throw refused(text)
+        if (!node.peers.some((peer) => peer.address === requestedAddress)) throw refused(text)
+        describe({ message: `changed nothing, because ${text}` })
+        return { outcome: text }
       }
       if (!node.peers.some(({ isReachable, problem }) => isReachable && problem === '')) {
         throw refused('no other node is fit to take over; see settee cluster list')
@@ -109,6 +110,7 @@ function createActionHandlers(node: NodeView): Omit<ApiHandlers<ClusterMethods>,
     forget({ address }, { describe }) {
       const lostPeers = node.peers.filter((peer) => peer.address === address && !peer.isReachable)
       if (![node.self, ...node.peers].some((one) => one.address === address)) {
+        describe({ message: `changed nothing, because no node at ${address} is listed` })
         return { outcome: `no node at ${address} is listed, so nothing was changed` }
       }
       if (lostPeers.length === 0) throw refused(`no node at ${address} is lost`)
@@ -118,13 +120,17 @@ function createActionHandlers(node: NodeView): Omit<ApiHandlers<ClusterMethods>,
       return { outcome: `${address} is forgotten; it may join again` }
     },
     async addMember({ name, address }, { describe }) {
-      await raftOf(node).addMember(name, address)
-      describe({ message: `added the Raft member "${name}" at ${address}` })
+      const raft = raftOf(node)
+      const isNew = raft.describe().members.every((member) => member.name !== name)
+      await raft.addMember(name, address)
+      const undo = { method: 'removeMember', request: { name } }
+      describe({ message: `added the Raft member "${name}" at ${address}`, ...(isNew && { undo }) })
       return { outcome: `"${name}" is a voting member; add it to --journal on all nodes` }
     },
     async removeMember({ name }, { describe }) {
       const raft = raftOf(node)
       if (!(await raft.removeMember(name))) {
+        describe({ message: `changed nothing, because "${name}" is not a Raft member` })
         const names = raft.describe().members.map((member) => `"${member.name}"`)
         return {
           outcome: `"${name}" is not a member, so nothing was changed; the members are ${names.join(', ')}`,

@@ -2,9 +2,10 @@
  * The timeline events that traces contribute for a key: each trace, its log lines and its lock
  * waits.
  */
-import type { TimelineEvent } from '@settee/boot/internal'
+import { describeMoreMatches, type TimelineEvent } from '@settee/boot/internal'
 import type { Trace, TraceSummary } from '../api.ts'
 import type { TraceFinder } from '../store/fragments.ts'
+import { findTraces } from './find-traces.ts'
 
 const maxTraces = 20
 /**
@@ -15,16 +16,24 @@ const maxLoadedTraces = 3
 /** The maximum number of log lines per trace. The same limit applies separately to lock waits. */
 const maxLines = 20
 
+/** @param isLoose searches the names of spans instead of ids and attributes. */
 export async function findTraceEvents(
   finder: TraceFinder,
   key: string,
+  isLoose = false,
 ): Promise<readonly TimelineEvent[]> {
-  const query = { service: '', name: '', minDurationMs: 0, onlyFailed: false, before: 0 }
-  const summaries = await finder.traces({ ...query, key, limit: maxTraces })
+  const query = { service: '', name: '', key: '', minDurationMs: 0, onlyFailed: false, before: 0 }
+  const filter = { [isLoose ? 'name' : 'key']: key }
+  const found = await findTraces(finder, { ...query, ...filter, limit: maxTraces + 1 })
+  const summaries = found.slice(0, maxTraces)
+  const listPage = `/traces?${new URLSearchParams(filter)}`
   const loadedTraces = await Promise.all(
     summaries.slice(0, maxLoadedTraces).map(({ traceId }) => finder.trace(traceId)),
   )
   return [
+    ...found
+      .slice(maxTraces)
+      .map(({ startedAt }) => describeMoreMatches('traces', listPage, startedAt)),
     ...summaries.map(describeTrace),
     ...loadedTraces.flatMap((trace) => (trace === null ? [] : describeContents(trace))),
   ]

@@ -5,6 +5,7 @@ import type { Clock } from '@settee/kit/internal'
 import type { observeApi } from '../api.ts'
 import type { TraceFinder } from '../store/fragments.ts'
 import type { StoreThread } from '../store/store-thread.ts'
+import { findTraces } from './find-traces.ts'
 
 /**
  * @param finder finds traces, on all nodes if this is a cluster. The statistics come from this node
@@ -20,7 +21,7 @@ export function createTraceHandlers(
       const range = parseTimeRange({ since, until }, clock.now())
       const before = Math.min(query.before || Infinity, range.until)
       // Queries go to other nodes as JSON, in which 0 means no limit.
-      return finder.traces({
+      return findTraces(finder, {
         ...query,
         notBefore: range.since,
         before: before === Infinity ? 0 : before,
@@ -28,8 +29,8 @@ export function createTraceHandlers(
     },
     trace: async ({ traceId }) => (await finder.trace(traceId)) ?? throwTraceNotFound(traceId),
     map: ({ minutes }) => thread.query('map', minutes),
-    operations: ({ service, minutes, limit }) =>
-      thread.query('operations', service, minutes, limit),
+    operations: async ({ service, minutes, limit, skip }) =>
+      (await thread.query('operations', service, minutes, skip + limit)).slice(skip),
     series: ({ service, name, minutes }) => thread.query('series', service, name, minutes),
     store: async () => ({ ...(await thread.query('state')), otlpAddress: thread.address }),
   }

@@ -11,6 +11,8 @@ const maxSummaryLength = 300
 export interface TraceQuery {
   readonly service: string
   readonly name: string
+  /** Whether `name` is any part of a span's name, in any case. No index helps with that. */
+  readonly isNamePart?: boolean
   readonly key: string
   readonly minDurationMs: number
   readonly onlyFailed: boolean
@@ -42,7 +44,7 @@ export function termsOf(query: TraceQuery): readonly number[] {
   const durationTerm = slowTerm(minDurationMs)
   return [
     ...(key === '' ? [] : [valueTerm(key)]),
-    ...(name === '' ? [] : [nameTerm(name)]),
+    ...(name === '' || query.isNamePart ? [] : [nameTerm(name)]),
     ...(onlyFailed ? [failedTerm] : []),
     ...(durationTerm === undefined ? [] : [durationTerm]),
     ...(service === '' ? [] : [serviceTerm(service)]),
@@ -54,11 +56,17 @@ export function createPrefilter(query: TraceQuery): (json: string) => boolean {
   const { service, name, key, onlyFailed } = query
   const texts = [
     service === '' ? '' : `"service":${JSON.stringify(service)}`,
-    name === '' ? '' : `"name":${JSON.stringify(name)}`,
+    name === '' || query.isNamePart ? '' : `"name":${JSON.stringify(name)}`,
     JSON.stringify(readAttribute(key)?.[1] ?? key).slice(1, -1),
   ]
+  const part = new RegExp(
+    query.isNamePart ? RegExp.escape(JSON.stringify(name).slice(1, -1)) : '',
+    'i',
+  )
   return (json) =>
-    texts.every((text) => json.includes(text)) && (!onlyFailed || /"error":"[^"]/.test(json))
+    texts.every((text) => json.includes(text)) &&
+    part.test(json) &&
+    (!onlyFailed || /"error":"[^"]/.test(json))
 }
 
 /** Returns whether a whole trace matches a query. */
@@ -79,7 +87,10 @@ export function matches(trace: Trace, query: TraceQuery): boolean {
     (service === '' || trace.services.includes(service)) &&
     (name === '' ||
       trace.spans.some(
-        (span) => span.name === name && (service || span.service) === span.service,
+        (span) =>
+          (query.isNamePart
+            ? span.name.toLowerCase().includes(name.toLowerCase())
+            : span.name === name) && (service || span.service) === span.service,
       )) &&
     (key === '' || trace.spans.some(hasKey))
   )

@@ -58,6 +58,8 @@ export const maxWaitMs: number = assemblerLimits.maxWaitMs + maxBlockWaitMs
 const prunePeriodMs = 10_000
 /** The maximum number of traces that one query examines. */
 const maxExaminedTraces = 20_000
+/** A search for a part of a name reads every block, and ends after this time. */
+const maxScanMs = 1000
 
 export class TraceStore {
   readonly sink: Sink
@@ -158,6 +160,8 @@ export class TraceStore {
     for (const { traceId } of [...this.#assembler.fragments, ...this.#block]) add(traceId)
     const fragmentQuery = fragmentQueryOf(query)
     let examinedCount = 0
+    const { clock } = this.#options
+    const deadlineMs = query.isNamePart ? clock.monotonic() + maxScanMs : Infinity
     for (const { newestAt, traceIds } of this.#database.find(
       termsOf(fragmentQuery),
       createPrefilter(fragmentQuery),
@@ -172,6 +176,7 @@ export class TraceStore {
         break
       for (const traceId of traceIds) add(traceId)
       if ((examinedCount += traceIds.length) >= maxExaminedTraces) break
+      if (clock.monotonic() > deadlineMs) break
     }
     return [...summariesById.values()]
       .toSorted((one, other) => other.startedAt - one.startedAt)

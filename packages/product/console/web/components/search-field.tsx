@@ -17,11 +17,12 @@ export function SearchField(props: {
   // The address can also change from outside, for example with the Back button.
   if (syncedValue !== value) {
     setSyncedValue(value)
-    setText(value)
+    if (text.trim() !== value) setText(value)
   }
   useEffect(() => {
-    if (text === value) return
-    const timer = setTimeout(() => onChange(text), debounceMs)
+    // Pasted text often has spaces around it.
+    if (text === value || text.trim() === value) return
+    const timer = setTimeout(() => onChange(text.trim()), debounceMs)
     return () => clearTimeout(timer)
   })
   return (

@@ -3,11 +3,12 @@
  * began, what it affects, and when the next connection attempt is due.
  */
 import { DisconnectOutlined } from '@ant-design/icons'
+import { useQueryClient } from '@tanstack/react-query'
 import { Button } from 'antd'
 import { useEffect, useState, type ReactNode } from 'react'
 import { useMessages } from '../messages/language.tsx'
 import { system, useAnswer } from '../live/answers.ts'
-import { useLive } from '../live/live.tsx'
+import { findDataTime, useLive } from '../live/live.tsx'
 
 /**
  * The delay before the notice appears. A restart of the control plane takes less time, and a notice
@@ -28,6 +29,8 @@ function Notice({ now }: { readonly now: number }): ReactNode {
   const { connection, refusal, tryNow } = useLive()
   const { data } = useAnswer(system, 'overview')
   const time = format.time(connection.since, now)
+  const dataAt = findDataTime(useQueryClient()) ?? connection.since
+  const age = { time: format.time(dataAt, now), duration: format.countdown(now - dataAt) }
   const remainingMs = connection.retryAt - now
   const duration = format.countdown(remainingMs)
   const disconnectedTitle = data ? t('live.staleTitle', { time }) : t('live.neverTitle')
@@ -37,7 +40,9 @@ function Notice({ now }: { readonly now: number }): ReactNode {
       <DisconnectOutlined aria-hidden="true" />
       <div>
         <strong>{title}</strong>
-        <p>{refusal?.message ?? (data ? t('live.staleHint') : t('live.neverHint'))}</p>
+        <p aria-live="off">
+          {refusal?.message ?? (data ? t('live.staleHint', age) : t('live.neverHint'))}
+        </p>
       </div>
       <div className="notice-action">
         <span aria-live="off">

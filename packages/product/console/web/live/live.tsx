@@ -5,6 +5,7 @@
 import {
   notifyManager,
   useQueryClient,
+  type Query,
   type QueryCache,
   type QueryClient,
 } from '@tanstack/react-query'
@@ -68,7 +69,10 @@ export function LiveProvider(props: { readonly children: ReactNode }): ReactNode
     void followEvents(ports, {
       from: latestConnection.current,
       signal: controller.signal,
-      onEvent: (event) => storeEvent(client, event),
+      onEvent(event) {
+        storeEvent(client, event)
+        confirmQueries(client, activeAddresses.split('\n'))
+      },
       onConnection(next) {
         const hasReconnected = latestConnection.current.phase === 'waiting' && next.phase === 'live'
         latestConnection.current = next
@@ -112,6 +116,25 @@ function useActiveAddresses(cache: QueryCache): string {
         .toSorted()
         .join('\n'),
   )
+}
+
+/** When the stream last showed that it would have delivered a change of each query. */
+const confirmedAt = new WeakMap<Query, number>()
+
+function confirmQueries(client: QueryClient, addresses: readonly string[]): void {
+  const queries = client.getQueryCache().findAll({ type: 'active' })
+  for (const query of queries.filter(({ queryKey }) => addresses.includes(String(queryKey[0]))))
+    confirmedAt.set(query, Date.now())
+}
+
+/** Returns the time as of which the oldest data of the page is known to be right. */
+export function findDataTime(client: QueryClient): number | undefined {
+  const times = client
+    .getQueryCache()
+    .findAll({ type: 'active' })
+    .filter(({ state }) => state.data !== undefined)
+    .map((query) => Math.max(query.state.dataUpdatedAt, confirmedAt.get(query) ?? 0))
+  return times.length === 0 ? undefined : Math.min(...times)
 }
 
 /** The query keeps its last value, and the next event of its address clears the error. */

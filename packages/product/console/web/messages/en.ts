@@ -28,7 +28,7 @@ export const en = {
   'live.refused': 'Refused',
   'live.staleTitle': 'The control plane has not answered since {time}',
   'live.staleHint':
-    'This page shows data from that time. Your services can still call each other, but new transactions must wait.',
+    'This page shows data from {time}, {duration} ago. Your services can still call each other, but new transactions must wait.',
   'live.unseenTitle': 'This has not been loaded yet',
   'live.outdated': 'This may be out of date, because it cannot be read now: {problem}',
   'live.unseenHint': 'It loads automatically as soon as the control plane answers.',
@@ -172,11 +172,11 @@ export const en = {
   'reason.kept': 'Your name and reason are stored in the change log.',
 
   'find.field': 'Find',
-  'find.placeholder': 'xid, key or name',
+  'find.placeholder': 'Id, key or name',
   'find.title': 'Timeline of {key}',
   'find.none': 'No results for {key}',
   'find.noneHint':
-    'Search for an xid, a business key such as order-42, or a part of a name. Items that ended long ago are no longer kept.',
+    'Search for any id, a business key such as order-42, an attribute such as customer=c42, or a part of a name. Items that ended long ago are no longer kept.',
   'find.count': '{count} entry, oldest first | {count} entries, oldest first',
   'find.manual': 'changed by {name}',
   'find.repeated': '{count} times, last at {time}',

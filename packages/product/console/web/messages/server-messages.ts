@@ -35,6 +35,9 @@ export const serverMessagesInChinese = {
   'incident.archiveViewsMissing': '无法创建 {name} 归档的 SQL 视图：“{problem}”。记录仍会被归档',
   'incident.archiveUnreadable':
     '{name} 的归档中有 {count} 个文件无法读取：“{problem}”。请用副本恢复该文件，或删除它并接受缺口',
+  'timeline.moreMatches': '可能还有未显示的匹配项；请在其列表中筛选以查看全部',
+  'timeline.definition': '名称匹配',
+  'change.attempt': '尝试了 {action}：{changes}',
   'timeline.archiveIncomplete': '未能完整搜索归档',
   'incident.chainBroken':
     '变更记录在第 {link} 环被改动过。请与备份比对，查明谁能写入日志，再运行 settee acknowledge-break {mark}',

@@ -27,7 +27,8 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'live.waiting': '{time} 起重连中',
   'live.refused': '被拒绝',
   'live.staleTitle': '控制面自 {time} 起没有应答',
-  'live.staleHint': '页面显示的是当时的数据。服务之间的调用不受影响，新事务需要等待。',
+  'live.staleHint':
+    '页面显示的是 {time}（{duration}前）的数据。服务之间的调用不受影响，新事务需要等待。',
   'live.unseenTitle': '此内容尚未加载',
   'live.outdated': '当前无法读取，以下内容可能已过时：{problem}',
   'live.unseenHint': '控制面恢复应答后会自动显示。',
@@ -165,10 +166,11 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'reason.kept': '姓名与原因会保存在变更记录中。',
 
   'find.field': '查找',
-  'find.placeholder': 'xid、业务键或名称',
+  'find.placeholder': 'ID、业务键或名称',
   'find.title': '{key} 的时间线',
   'find.none': '没有关于 {key} 的记录',
-  'find.noneHint': '可以查找 xid、order-42 这样的业务键，或名称的一部分。很久以前结束的不再保留。',
+  'find.noneHint':
+    '可以查找任意 ID、order-42 这样的业务键、customer=c42 这样的属性，或名称的一部分。很久以前结束的不再保留。',
   'find.count': '{count} 条记录，按时间排列',
   'find.manual': '操作人：{name}',
   'find.repeated': '共 {count} 次，最近一次在 {time}',

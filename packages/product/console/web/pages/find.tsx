@@ -1,8 +1,9 @@
 /** The timeline of an xid, a business key or a name, across all services. */
-import type { TimelineEntry } from '@settee/boot/internal/api'
+import { timelinePageLength, type TimelineEntry } from '@settee/boot/internal/api'
 import type { ReactNode } from 'react'
 import { EmptyState, Loaded } from '../components/load-state.tsx'
 import { PageHead } from '../components/page-head.tsx'
+import { usePages } from '../components/pager.tsx'
 import { Timeline, type Happening } from '../components/timeline.tsx'
 import { system, useAnswer, useServerNow } from '../live/answers.ts'
 import type { PageProps } from '../section-definition.ts'
@@ -13,7 +14,8 @@ export function FindPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages()
   const key = fields['key'] ?? ''
   const toTimelineItem = useTimelineItemMapper()
-  const query = useAnswer(system, 'find', { key })
+  const { cursor: skip, pager } = usePages<number>(key)
+  const query = useAnswer(system, 'find', { key, skip })
   return (
     <>
       <PageHead
@@ -35,6 +37,9 @@ export function FindPage({ fields }: PageProps): ReactNode {
           )
         }
       </Loaded>
+      {pager(
+        query.data?.length === timelinePageLength ? (skip ?? 0) + timelinePageLength : undefined,
+      )}
     </>
   )
 }

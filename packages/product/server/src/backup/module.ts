@@ -2,6 +2,7 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { defineModule, type Module } from '@settee/boot/internal'
+import { messageOf } from '@settee/kit/internal'
 import { serverError } from '../errors.ts'
 import { backupApi } from './api.ts'
 import {
@@ -26,18 +27,28 @@ export const backup: Module = defineModule({
       if (existsSync(restoredMark)) rmSync(restoredMark)
     }
     let isBusy = false
+    function refuseIfBusy(): void {
+      if (isBusy) throw serverError('SETTEE_BACKUP_BUSY', 'another backup is in progress')
+    }
     /**
      * The stream starts only after the change log entry for this backup is written, so that the
      * backup contains the complete entry.
      */
     async function* streamBackup(archive: boolean): AsyncGenerator<Uint8Array> {
-      if (isBusy) throw serverError('SETTEE_BACKUP_BUSY', 'another backup is in progress')
+      refuseIfBusy()
       isBusy = true
+      const change = ctx.changes
+        .list(Infinity)
+        .find(({ module, outcome }) => module === 'backup' && outcome === 'done')
       try {
         yield* (await import('./take.ts')).takeOnline(ctx, { archive })
         await noteBackup(ctx)
       } catch (error) {
         ctx.log.warn(error)
+        if (change)
+          await ctx.changes
+            .settle(change.id, { outcome: 'failed', refusal: messageOf(error) })
+            .catch(ctx.log.warn)
         throw error
       } finally {
         isBusy = false
@@ -47,6 +58,7 @@ export const backup: Module = defineModule({
       incidents: () => findKeyIncidents(ctx),
       handlers: {
         take({ archive }, { describe }) {
+          refuseIfBusy()
           describe({ message: 'requested a backup' })
           return process
             .getBuiltinModule('node:stream/web')

@@ -1,5 +1,10 @@
 /** The admin API of the installation. This file has no Node imports. */
-import { InstallationPosition, requestFields, type ShownBy } from '@settee/boot/internal/api'
+import {
+  withPreconditions,
+  InstallationPosition,
+  requestFields,
+  type ShownBy,
+} from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -58,7 +63,7 @@ const InstallationStatus = v.object({
 })
 export type InstallationStatus = ShownBy<typeof InstallationStatus>
 
-export const installationApi = defineContract('settee.Installation', {
+const contract = defineContract('settee.Installation', {
   list: method({
     http: 'GET /installations',
     summary:
@@ -107,4 +112,8 @@ export const installationApi = defineContract('settee.Installation', {
     }),
     response: v.object({ isAccepted: v.boolean(), position: InstallationPosition }),
   }),
+})
+
+export const installationApi = withPreconditions(contract, {
+  release: { read: 'show', select: ({ hold }) => ({ heldSince: hold?.since ?? null }) },
 })

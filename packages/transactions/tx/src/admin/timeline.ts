@@ -1,5 +1,5 @@
 /** The transactions' events for the timeline search of the control plane. */
-import type { TimelineEvent } from '@settee/boot/internal'
+import { describeMoreMatches, type TimelineEvent } from '@settee/boot/internal'
 import { describeIncompleteSearch } from '@settee/boot/internal/archive'
 import type { TransactionDetail } from '../api.ts'
 import { viewTransaction } from '../core/read-model.ts'
@@ -28,6 +28,9 @@ export async function findTimelineEvents(
     ...page.items.flatMap((transaction) =>
       listEvents(viewTransaction(transaction, server.schedule)),
     ),
+    ...(page.next && !page.hasTimedOut
+      ? [describeMoreMatches('tx', `/transactions?${new URLSearchParams({ text })}`, server.now())]
+      : []),
     ...describeIncompleteSearch(page, 'tx', server.now()),
   ]
 }

@@ -9,13 +9,7 @@ export { logViewOf, sanitizeLines } from './log-view.ts'
 export { isArchived, peekLive, requireLive, withHistory } from './lookup.ts'
 export { rowOf, scanOpen, type Row } from './open-rows.ts'
 export { parseJsonOption } from './parse-json.ts'
-export {
-  findOwnTimeline,
-  findTimeline,
-  listForOperator,
-  listOwnForOperator,
-  traceIdOf,
-} from './queries.ts'
+export { listForOperator, listOwnForOperator, traceIdOf } from './queries.ts'
 export type { ListRequest } from './queries.ts'
 export { dismissReports, dismissReportsOf, listReports, withdrawMovedReport } from './reports.ts'
 export { parseStartHeaders, searchViewOf } from './search.ts'
@@ -24,3 +18,4 @@ export type { Identity } from './services.ts'
 export { sharedServices } from './shared-services.ts'
 export { findVersion, listVersions } from './versions.ts'
 export { startByOperator } from './start.ts'
+export { defineTimeline } from './timeline.ts'

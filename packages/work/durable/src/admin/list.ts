@@ -4,7 +4,7 @@
  * and the archive.
  */
 import type { ArchiveCursor, ArchivePage, TimeRange } from '@settee/boot/internal/archive'
-import { matchesAttributes } from '@settee/scheduler/internal/histories'
+import { businessKeyTerm, matchesTerms, readAttributes } from '@settee/scheduler/internal/histories'
 import {
   parseJobName,
   endedFiringsOf,
@@ -29,6 +29,8 @@ export interface ListQuery extends Partial<TimeRange>, Searchable {
   readonly id?: string | undefined
   /** A part of the id. */
   readonly text?: string | undefined
+  /** The value of any attribute. No index has it. */
+  readonly attributeValue?: string | undefined
   readonly startedAt?: number | undefined
   readonly limit: number
   /** Without it, an archived workflow may lack its input, history and result. */
@@ -144,7 +146,14 @@ async function countUnended(
   const { text, startedAt, attributes, until = Infinity } = query
   if (query.errorCode !== undefined) return 0
   const { scheduler } = monitor
-  if (jobs.length > 0 && !text && !attributes && startedAt === undefined && until === Infinity) {
+  if (
+    jobs.length > 0 &&
+    !text &&
+    !attributes &&
+    !query.attributeValue &&
+    startedAt === undefined &&
+    until === Infinity
+  ) {
     if (query.only === 'waiting') return countWaiting(monitor, jobs, stuck)
     return jobs.reduce((sum, job) => sum + scheduler.openWork.count(job), 0)
   }
@@ -193,10 +202,13 @@ function isSearch({
   accepts,
   startedAt,
   errorCode,
+  attributeValue,
   until = Infinity,
 }: ListQuery): boolean {
   return (
-    only === 'waiting' || until < Infinity || Boolean(text || accepts || startedAt || errorCode)
+    only === 'waiting' ||
+    until < Infinity ||
+    Boolean(text || accepts || startedAt || errorCode || attributeValue)
   )
 }
 
@@ -249,7 +261,11 @@ export function findEnded(
     attributes,
     errorCode,
   } = query
-  const values = Object.values(attributes ?? {}).map((value) => JSON.stringify(value))
+  // The headers have the business key in another encoding.
+  const { [businessKeyTerm]: _key, ...named } = attributes ?? {}
+  const values = [...Object.values(named), query.attributeValue ?? []]
+    .flat()
+    .map((value) => JSON.stringify(value))
   const hints = [only ? kind.archiveHintOf(only) : '', errorCode ?? '', ...values]
   const isAfterCursor = (one: Firing): boolean =>
     before === undefined || (one.endedAt - before.order || one.id - before.id) < 0
@@ -278,7 +294,12 @@ export function findEnded(
 function matches({ job, key, scheduledAt, trace }: Row | Firing, query: ListQuery): boolean {
   const { app, id, text, startedAt = scheduledAt, until = Infinity } = query
   if (scheduledAt >= until || scheduledAt !== startedAt) return false
-  if (query.attributes && !matchesAttributes(trace, query.attributes)) return false
+  if (query.attributes && !matchesTerms(trace, query.attributes)) return false
+  if (
+    query.attributeValue &&
+    !Object.values(readAttributes(trace) ?? {}).includes(query.attributeValue)
+  )
+    return false
   return (!app || job.policy.app === app) && (!id || key === id) && (!text || key.includes(text))
 }
 

@@ -1,10 +1,6 @@
-/** The list and the timeline, which the admin APIs of sagas and workflows share. */
-import { bootError, type TimelineEvent } from '@settee/boot/internal'
-import {
-  describeIncompleteSearch,
-  explainNotFound,
-  parseTimeRange,
-} from '@settee/boot/internal/archive'
+/** The list, which the admin APIs of sagas and workflows share. */
+import { bootError } from '@settee/boot/internal'
+import { explainNotFound, parseTimeRange } from '@settee/boot/internal/archive'
 import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
 import { isSetteeError, readTrace } from '@settee/kit/internal'
 import type { Firing } from '@settee/scheduler/internal/module'
@@ -12,8 +8,7 @@ import type { Instances, Service } from '../server/instances.ts'
 import { joinArchiveStatuses, joinPages, listOwnPage } from './list-pages.ts'
 import type { Describe, OwnPage } from './list-pages.ts'
 import { findEnded, type ListQuery } from './list.ts'
-import { findLive } from './lookup.ts'
-import { parseAttributes } from './search.ts'
+import { parseAttributeFilter } from './search.ts'
 import { callAll, defineService, listOwners } from './services.ts'
 
 export interface ListRequest extends Omit<ListQuery, 'since' | 'until' | 'attributes'> {
@@ -27,9 +22,6 @@ interface OperatorPage<Item> extends OwnPage<Item> {
   readonly archive: ArchiveStatus
 }
 
-/** The maximum number of ended firings of one partition in a timeline. */
-const maxTimelineFirings = 20
-
 /** Returns the part of one partition in the response of the method `list`. */
 export async function listOwnForOperator<Item>(
   instances: Instances,
@@ -37,8 +29,13 @@ export async function listOwnForOperator<Item>(
   describe: Describe<Item>,
 ): Promise<OperatorPage<Item>> {
   const { kind, scheduler } = instances.monitor
-  const attributes = parseAttributes(kind, request.attributes)
-  const query = { ...request, attributes, ...parseTimeRange(request, scheduler.now) }
+  const filter = parseAttributeFilter(kind, request.attributes)
+  const query = {
+    ...request,
+    attributes: undefined,
+    ...filter,
+    ...parseTimeRange(request, scheduler.now),
+  }
   const page = await listOwnPage(instances, query, request.before, describe)
   return { ...page, archive: await instances.archive.status() }
 }
@@ -73,46 +70,6 @@ export const explainAbsenceService = defineService(
     return error.message
   },
 )
-
-/** Returns the events of the firings of one partition whose id is `key`. */
-export async function findOwnTimeline(
-  instances: Instances,
-  key: string,
-  eventsOf: (firing: Firing) => TimelineEvent[] | Promise<TimelineEvent[]>,
-): Promise<TimelineEvent[]> {
-  const { monitor } = instances
-  const live = await findLive(monitor, monitor.jobs(), key)
-  const page = await findEnded(instances, { name: '', id: key, limit: maxTimelineFirings }, [])
-  const events: TimelineEvent[] = []
-  for (const firing of new Map([...page.items, ...live].map((one) => [one.id, one])).values())
-    events.push(...(await eventsOf(firing)))
-  return [...events, ...describeIncompleteSearch(page, monitor.kind.name, monitor.scheduler.now)]
-}
-
-/**
- * Returns the events of all partitions, and an event for each one that has not answered.
- * @param service calls {@link findOwnTimeline}.
- */
-export async function findTimeline(
-  instances: Instances,
-  { name, run }: Service<string, TimelineEvent[]>,
-  key: string,
-): Promise<TimelineEvent[]> {
-  const { kind, scheduler } = instances.monitor
-  if (scheduler.peers === undefined) return run(instances, key)
-  const call = { name, request: key }
-  const { answers, missing } = await scheduler.peers.callEach<TimelineEvent[]>(kind.name, call)
-  const gaps = missing.map(({ partition, message }) => ({
-    at: scheduler.now,
-    kind: 'untold',
-    message: `the events of module "${kind.name}" in partition ${partition} could not be read`,
-    subject: kind.name,
-    why: `partition ${partition}: ${message}`,
-    values: { partition },
-    page: '/nodes',
-  }))
-  return [...answers.flatMap(({ response }) => response), ...gaps]
-}
 
 /**
  * Returns the trace id of the caller that started the firing. If the caller had no trace, returns the

@@ -8,6 +8,7 @@ import {
 import { readAttributeFilter } from '../protocol/attributes.ts'
 import type { Kind } from '../server/kind.ts'
 import type { Monitor } from '../server/monitor.ts'
+import type { ListQuery } from './list.ts'
 import { withHistory } from './lookup.ts'
 import type { Row } from './open-rows.ts'
 import { parseJsonOption } from './parse-json.ts'
@@ -24,10 +25,21 @@ export function parseAttributes(kind: Kind, text: string | undefined): Attribute
   return attributes
 }
 
+/** The filter of a list. A text without a name selects by the value of any attribute. */
+export function parseAttributeFilter(
+  kind: Kind,
+  text: string | undefined,
+): Pick<ListQuery, 'attributes' | 'attributeValue'> {
+  const attributeValue = text?.trim()
+  return attributeValue && !/[={]/.test(attributeValue)
+    ? { attributeValue }
+    : { attributes: parseAttributes(kind, text) }
+}
+
 function parsePairs(kind: Kind, text: string): object {
   const pairs = text.split(',').map((pair) => {
     const at = pair.indexOf('=')
-    if (at > 0) return [pair.slice(0, at).trim(), pair.slice(at + 1)] as const
+    if (at > 0) return [pair.slice(0, at).trim(), pair.slice(at + 1).trim()] as const
     throw kind.badOption(
       'write attributes as NAME=VALUE,NAME=VALUE, or in JSON if a value has a comma',
     )

@@ -3,7 +3,7 @@
  * is a saga's outline, so it can be shown after its version has been removed.
  */
 import type { RecordCodec, RecordReader, RecordWriter } from '@settee/boot/internal/archive'
-import { keepAttributes, readAttributes } from '@settee/scheduler/internal/histories'
+import { keepSearchTerms, readSearchTerms } from '@settee/scheduler/internal/histories'
 import { makeEndedFiring, type Firing } from '@settee/scheduler/internal/module'
 
 const [idSlot, timeSlot] = [0, 1]
@@ -30,7 +30,7 @@ export function createCodec(extension?: CodecExtension): RecordCodec<Firing> {
       return firing
     },
     orderOf: ({ endedAt }) => endedAt,
-    attributesOf: ({ trace }) => readAttributes(trace),
+    attributesOf: readSearchTerms,
     idOf: ({ id }) => id,
     startedAtOf: ({ scheduledAt }) => scheduledAt,
     endedAtOf: ({ endedAt }) => endedAt,
@@ -78,10 +78,10 @@ function readFiring(reader: RecordReader): Firing {
   })
 }
 
-/** The attributes follow the trace id on a line of their own, so other records keep their format. */
+/** The search terms follow the trace id on a line of their own, so other records keep their format. */
 function joinTrace({ runs, trace }: Firing): string {
   const traceId = runs[0]?.attempts.at(-1)?.traceId ?? ''
-  const headers = keepAttributes(trace)
+  const headers = keepSearchTerms(trace)
   return headers === '' && !traceId.includes('\n') ? traceId : `${traceId}\n${headers}`
 }
 

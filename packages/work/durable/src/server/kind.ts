@@ -67,3 +67,8 @@ export function splitName(job: Pick<Job, 'name'>): Record<'name' | 'version', st
 export function pageOf({ name }: Kind, { job, key }: Pick<Firing, 'job' | 'key'>): string {
   return `/${name}s/${encodeURIComponent(splitName(job).name)}/${encodeURIComponent(key)}`
 }
+
+/** Returns the path of the list in the console, filtered by the name of a saga or workflow. */
+export function listPageOf(kind: Kind, name = ''): string {
+  return `/${kind.name}s${name === '' ? '' : `?${kind.name}=${encodeURIComponent(name)}`}`
+}

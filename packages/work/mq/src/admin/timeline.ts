@@ -1,9 +1,9 @@
 /** Timeline events of the queue for a key, xid, message id, topic or group. */
-import type { TimelineEvent } from '@settee/boot/internal'
+import { hasPart, type TimelineEvent } from '@settee/boot/internal'
 import { several } from '@settee/kit/internal'
 import { mqMessages } from '../message-catalog.ts'
 import type { GroupDelivery, MessageDetail } from '../api.ts'
-import { toStoredTopic } from '../protocol/topic-name.ts'
+import { toStoredTopic, toWrittenTopic } from '../protocol/topic-name.ts'
 import type { Store } from '../server/store.ts'
 import { detailOf } from './messages.ts'
 import type { Search } from './search.ts'
@@ -58,14 +58,15 @@ export async function timelineOf(
 
 function* eventsForName({ state }: Store, key: string, at: number): Generator<TimelineEvent> {
   const topicName = toStoredTopic(key)
-  const count = state.topics.get(topicName)?.end
-  if (count !== undefined) {
-    const text = `topic with ${several(count, 'message')} in total`
-    const page = pageOf(topicName)
-    yield { at, kind: 'topic', message: text, subject: key, why: '', values: { count }, page }
+  const isNamed = (name: string): boolean =>
+    name === topicName || hasPart(toWrittenTopic(name), key)
+  for (const { name, end: count } of state.topics.values().filter((one) => isNamed(one.name))) {
+    const message = `topic with ${several(count, 'message')} in total`
+    const subject = toWrittenTopic(name)
+    yield { at, kind: 'topic', message, subject, why: '', values: { count }, page: pageOf(name) }
   }
   for (const { topic, group, lag, leases } of state.subscriptions.values()) {
-    if (topic.name !== topicName && group !== key) continue
+    if (topic.name !== topicName && !hasPart(group, key)) continue
     const dead = leases.dead.size
     yield {
       at,

@@ -3,9 +3,8 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { AdminHandlers, TimelineEvent } from '@settee/boot/internal'
 import {
   defineService,
+  defineTimeline,
   findInstance,
-  findOwnTimeline,
-  findTimeline,
   findVersion,
   isArchived,
   listForOperator,
@@ -40,11 +39,9 @@ const listService = defineService('list', (instances, request: ListRequest) =>
   }),
 )
 
-const timelineService = defineService('timeline', (instances, key: string) =>
-  findOwnTimeline(instances, key, timelineOf),
-)
+const timeline = defineTimeline(timelineOf)
 
-export const queryServices: readonly Service[] = [listService, timelineService]
+export const queryServices: readonly Service[] = [listService, ...timeline.services]
 
 export function queryHandlers(
   instances: Instances,
@@ -57,7 +54,7 @@ export function queryHandlers(
       return versions.map(({ name, ...rest }) => ({ saga: name, ...rest }))
     },
     definition: async ({ saga }) => definitionOf((await findVersion(instances, saga)).job).drawing,
-    timeline: (key) => findTimeline(instances, timelineService, key),
+    timeline: (key, isLoose) => timeline.find(instances, key, isLoose),
   }
 }
 

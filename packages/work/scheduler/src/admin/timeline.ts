@@ -1,11 +1,12 @@
-/** Timeline events for a job name, an enqueue id, or the business key of an open firing. */
+/** Timeline events for a job name, an enqueue id, or a business key. */
 import { setImmediate as turn } from 'node:timers/promises'
-import type { TimelineEvent } from '@settee/boot/internal'
-import { businessKeyName, several } from '@settee/kit/internal'
+import { hasPart, type TimelineEvent } from '@settee/boot/internal'
+import { several } from '@settee/kit/internal'
 import { idOfCall } from '../core/call-ids.ts'
 import { endedFiringsOf } from '../core/ended-lists.ts'
 import type { Firing, State } from '../core/state.ts'
 import { managerOf } from '../protocol/job-name.ts'
+import { readBusinessKey } from '../protocol/search-terms.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { sliceLength } from './job-scan.ts'
 import { listEvicted } from './queries.ts'
@@ -58,18 +59,21 @@ export async function timelineOf(
       page: pageOf(name, id),
     }
   })
-  if (job === undefined) return events
-  return [
-    ...events,
-    {
-      at: views.now,
-      kind: 'job',
-      ...describeOpenCount(openWork.count(job)),
-      subject: key,
-      why: '',
-      page: pageOf(key),
-    },
-  ]
+  const namedJobs = job
+    ? [job]
+    : state.jobs
+        .values()
+        .filter(({ name }) => !managerOf(name) && hasPart(name, key))
+        .take(maxTimelineFirings)
+  const jobEvents = Array.from(namedJobs, (one) => ({
+    at: views.now,
+    kind: 'job',
+    ...describeOpenCount(openWork.count(one)),
+    subject: one.name,
+    why: '',
+    page: pageOf(one.name),
+  }))
+  return [...events, ...jobEvents]
 }
 
 export function describeOpenCount(count: number): Pick<TimelineEvent, 'message' | 'values'> {
@@ -95,13 +99,13 @@ async function findFiringsByKey(
   { firings, ended, lastFiringId }: State,
   key: string,
 ): Promise<Firing[]> {
-  const member = `${businessKeyName}=${encodeURIComponent(key.toWellFormed())}`
-  const [middlePattern, endPattern] = [`${member},`, `${member}"`]
+  // Most keys need no encoding, and the headers of most firings are then not parsed.
+  const hint = /^[\w.-]+$/.test(key) ? key : ''
   const matches = new Set<Firing>()
   let count = 0
   const addIfMatching = (one: Firing): void => {
     if (matches.size >= 2 * maxTimelineFirings || managerOf(one.job.name)) return
-    if (one.key === key || one.trace.includes(middlePattern) || one.trace.includes(endPattern))
+    if (one.key === key || (one.trace.includes(hint) && readBusinessKey(one.trace) === key))
       matches.add(one)
   }
   for (const firing of firings.values()) {

@@ -2,7 +2,8 @@
 import { hash53 } from '@settee/kit/internal'
 import { list, uint } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
-import { readAttributes, type Attributes } from '../protocol/attributes.ts'
+import type { Attributes } from '../protocol/attributes.ts'
+import { readSearchTerms } from '../protocol/search-terms.ts'
 import { AttributeIndex } from './attribute-index.ts'
 import type { Firing, Job, State, Stub } from './state.ts'
 
@@ -20,7 +21,7 @@ export const attributeSection = {
 
 /** Both actions can be repeated. */
 export function indexAttributes(state: State, firing: Firing, action: 'add' | 'remove'): void {
-  const attributes = firing.history && readAttributes(firing.trace)
+  const attributes = firing.history && readSearchTerms(firing)
   if (attributes === undefined) return
   const index = (state.attributeIndex ??= new AttributeIndex())
   for (const term of termsOf(firing.job, attributes)) index[action](term, firing.id)

@@ -3,7 +3,7 @@
  * not displace those of a nightly job. Beyond 1,000 jobs, the jobs that are not declared in code
  * share one list.
  */
-import { keepAttributes } from '../protocol/attributes.ts'
+import { keepSearchTerms } from '../protocol/search-terms.ts'
 import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
 import { isWorkflowJob } from '../protocol/job-name.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
@@ -48,7 +48,7 @@ export function addToEnded(state: State, firing: Firing): void {
   }
   if (firing.history === undefined) firing.payload = toEndedPayload(firing.payload)
   if (firing.results.length > 0) firing.results = []
-  firing.trace = firing.history === undefined ? '' : keepAttributes(firing.trace)
+  firing.trace = keepSearchTerms(firing.trace)
   for (const run of runs) run.result = ''
   entries.push(firing)
   if (hasOwnList && firing.history !== undefined) return trimBySize(state, entries)

@@ -24,3 +24,4 @@ export { HistoryLink, type HistoryApi }
 export function historyLinkOf(ctx: AppContext): HistoryLink {
   return new HistoryLink(linkOf(ctx).caller)
 }
+export * from '../protocol/search-terms.ts'

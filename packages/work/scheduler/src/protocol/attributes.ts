@@ -48,13 +48,6 @@ export function keepAttributes(trace: string): string {
   return hasAttributes(trace) ? withAttributes('', readAttributes(trace)) : ''
 }
 
-export function matchesAttributes(trace: string, wanted: Attributes): boolean {
-  return Object.entries(wanted).every(
-    ([name, value]) =>
-      trace.includes(JSON.stringify(value)) && readAttributes(trace)?.[name] === value,
-  )
-}
-
 /** As in a worker, an unreadable trace counts as empty. */
 export function readHeaders(trace: string): Record<string, unknown> {
   try {

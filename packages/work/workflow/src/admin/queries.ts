@@ -2,8 +2,7 @@
 import { bootError, type AdminHandlers, type TimelineEvent } from '@settee/boot/internal'
 import {
   defineService,
-  findOwnTimeline,
-  findTimeline,
+  defineTimeline,
   listForOperator,
   listOwnForOperator,
   listVersions,
@@ -42,11 +41,9 @@ const listService = defineService(
   },
 )
 
-const timelineService = defineService('timeline', (instances, key: string) =>
-  findOwnTimeline(instances, key, (firing) => timelineOf(recordingsOf(instances), firing)),
-)
+const timeline = defineTimeline((firing, instances) => timelineOf(recordingsOf(instances), firing))
 
-export const queryServices: readonly Service[] = [listService, timelineService]
+export const queryServices: readonly Service[] = [listService, ...timeline.services]
 
 export function queryHandlers(
   instances: Instances,
@@ -58,7 +55,7 @@ export function queryHandlers(
       return versions.map(({ name, ...rest }) => ({ workflow: name, ...rest }))
     },
     histories: ({ workflow, after }) => readHistoryPage(instances, workflow, after),
-    timeline: (key) => findTimeline(instances, timelineService, key),
+    timeline: (key, isLoose) => timeline.find(instances, key, isLoose),
   }
 }
 

@@ -94,11 +94,13 @@ export function mergeTimelines(events: readonly TimelineEvent[]): TimelineEvent[
     .sort((one, other) => one.at - other.at)
   const isOpen = ({ kind }: TimelineEvent) =>
     ['deferred', 'queued', 'active', 'dead'].includes(kind)
-  const count = sumOf(totals, ({ values }) => Number(values['count']))
   return [
     ...firings.filter((one) => !isOpen(one)).slice(-maxTimelineFirings),
     ...firings.filter(isOpen).slice(0, maxTimelineFirings),
-    ...totals.slice(0, 1).map((one) => ({ ...one, ...describeOpenCount(count) })),
+    ...Array.from(Map.groupBy(totals, ({ subject }) => subject).values(), (ofJob) => ({
+      ...ofJob[0]!,
+      ...describeOpenCount(sumOf(ofJob, ({ values }) => Number(values['count']))),
+    })),
   ]
 }
 
