@@ -31,7 +31,8 @@ test('every action of the API has a row', () => {
 
 const selected = Object.entries(rows).filter(([action]) => isSelected(action))
 for (const [start, group] of Map.groupBy(selected, ([, row]) => row.start)) {
-  describe(group[0]![0].split('.')[0]!, () => {
+  const modules = new Set(group.map(([action]) => action.split('.')[0]))
+  describe([...modules].join(', '), () => {
     const stack = new AsyncDisposableStack()
     after(() => stack.disposeAsync())
     let shared

@@ -1,5 +1,5 @@
 /** The admin API of the gateways, and what each gateway reports to its control plane. */
-import { forOperators, type ShownBy } from '@settee/boot/internal/api'
+import { forOperators, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { Attempts, SitesRequest, SitesResponse } from './sites/protocol.ts'
@@ -153,7 +153,7 @@ export const gatewayApi = defineContract('settee.Gateway', {
   list: method({
     http: 'GET /gateways',
     summary: 'List the gateways of this site, and the sites that they are linked to.',
-    request: v.object({}),
+    request: v.object({ skip: requestFields.skip }),
     /** At most 100. */
     response: v.object({ gateways: v.array(GatewayRow), omittedCount: count }),
   }),

@@ -13,6 +13,7 @@ import {
   Panel,
   suggestControlPlaneUrl,
   useAnswer,
+  usePages,
   useMessages,
   useServerNow,
 } from '@settee/console/internal/web'
@@ -27,7 +28,8 @@ import './section.css'
 
 export function GatewaysPage({ fields: { id } }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const query = useAnswer(gateway, 'list')
+  const { cursor: skip = 0, pager } = usePages<number>()
+  const query = useAnswer(gateway, 'list', { skip: skip || undefined })
   const findShownId = (gateways: readonly GatewayRow[]): string =>
     (gateways.find((one) => one.id === id) ?? gateways[0]!).id
   return (
@@ -35,7 +37,7 @@ export function GatewaysPage({ fields: { id } }: PageProps): ReactNode {
       <PageHead title={t('nav')} hint={t('hint')} />
       <Loaded query={query}>
         {({ gateways, omittedCount }) =>
-          gateways.length === 0 ? (
+          gateways.length === 0 && skip === 0 ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
               <CodeSnippet
                 code={`settee gateway run gateway.yaml --url ${suggestControlPlaneUrl()}`}
@@ -47,8 +49,8 @@ export function GatewaysPage({ fields: { id } }: PageProps): ReactNode {
               {gateways.length > 1 && (
                 <GatewayList gateways={gateways} shownId={findShownId(gateways)} />
               )}
-              <Omitted count={omittedCount} />
-              <Selected id={findShownId(gateways)} />
+              {pager(omittedCount > 0 ? skip + gateways.length : undefined)}
+              {gateways.length > 0 && <Selected id={findShownId(gateways)} />}
             </div>
           )
         }

@@ -1,5 +1,5 @@
 /** The admin API of the sidecars. Their configuration is changed with `settee config`. */
-import { forOperators, type ShownBy } from '@settee/boot/internal/api'
+import { forOperators, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -153,7 +153,7 @@ export const meshApi = defineContract('settee.Mesh', {
   list: method({
     http: 'GET /sidecars',
     summary: 'List the sidecars that are connected to the control plane.',
-    request: v.object({}),
+    request: v.object({ skip: requestFields.skip }),
     /** At most 1,000. If some are omitted, those with a problem are listed. */
     response: v.object({ sidecars: v.array(SidecarRow), omittedCount: count }),
   }),

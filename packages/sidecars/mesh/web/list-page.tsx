@@ -8,6 +8,7 @@ import {
   Loaded,
   namespaceOf,
   NamespaceSwitch,
+  usePages,
   UserText,
 } from '@settee/console/internal/web'
 import {
@@ -25,7 +26,6 @@ import { mesh } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import './section.css'
 
-const maxRows = 200
 const tones = { serving: 'good', draining: 'active', silent: 'bad', unreadable: 'bad' } as const
 
 export function ListPage({ fields }: PageProps): ReactNode {
@@ -33,7 +33,8 @@ export function ListPage({ fields }: PageProps): ReactNode {
   const { namespace, isInNamespace } = namespaceOf(fields)
   const { t } = useMessages(pageMessages)
   const columns = useColumns()
-  const query = useAnswer(mesh, 'list')
+  const { cursor: skip = 0, pager } = usePages<number>()
+  const query = useAnswer(mesh, 'list', { skip: skip || undefined })
   const rows = (query.data?.sidecars ?? [])
     .filter(isInNamespace)
     .filter((row) =>
@@ -46,7 +47,7 @@ export function ListPage({ fields }: PageProps): ReactNode {
       <PageHead title={t('nav')} hint={t('hint')} />
       <Loaded query={query}>
         {({ sidecars, omittedCount }) =>
-          sidecars.length === 0 ? (
+          sidecars.length === 0 && skip === 0 ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
               <CodeSnippet
                 code={`settee mesh run sidecar.yaml --url ${suggestControlPlaneUrl()}`}
@@ -69,15 +70,12 @@ export function ListPage({ fields }: PageProps): ReactNode {
                   <RecordTable
                     label={t('nav')}
                     columns={columns}
-                    rows={rows.slice(0, maxRows)}
+                    rows={rows}
                     rowKey={(row) => row.instance}
                   />
                 </div>
               )}
-              {rows.length > maxRows && (
-                <p className="quiet">{t('more', { count: rows.length - maxRows })}</p>
-              )}
-              <Omitted count={omittedCount} />
+              {pager(omittedCount > 0 ? skip + sidecars.length : undefined)}
             </>
           )
         }

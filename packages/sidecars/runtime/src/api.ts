@@ -1,5 +1,5 @@
 /** The admin API of the runtimes. The API that applications call is in `api/`. */
-import type { ShownBy } from '@settee/boot/internal/api'
+import { requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -77,6 +77,7 @@ export const runtimeApi = defineContract('settee.Runtime', {
     summary: 'List the connected runtimes, with their components and functions.',
     request: v.object({
       name: v.optional(v.pipe(v.string(), v.description('Only app ids that contain this text.'))),
+      skip: requestFields.skip,
     }),
     response: RuntimeList,
   }),

@@ -13,6 +13,7 @@ import {
   SearchField,
   suggestControlPlaneUrl,
   useAnswer,
+  usePages,
   useMessages,
   type PageProps,
 } from '@settee/console/internal/web'
@@ -26,7 +27,8 @@ export function ListPage({ fields }: PageProps): ReactNode {
   const { name = '' } = fields
   const { isInNamespace } = namespaceOf(fields)
   const { t } = useMessages(pageMessages)
-  const query = useAnswer(runtime, 'list', { name })
+  const { cursor: skip = 0, pager } = usePages<number>(name)
+  const query = useAnswer(runtime, 'list', { name, skip: skip || undefined })
   const search = (next: string) =>
     follow(linkTo('/runtime', { ...fields, name: next }), { replace: true })
   const command = `settee runtime run --url ${suggestControlPlaneUrl()} --app-id orders --app-port 8000 -- python app.py`
@@ -43,12 +45,12 @@ export function ListPage({ fields }: PageProps): ReactNode {
       </div>
       <Loaded query={query}>
         {({ runtimes, omittedCount }) =>
-          runtimes.length > 0 ? (
+          runtimes.length > 0 || skip > 0 ? (
             <div className="stack">
               {groupByApplication(runtimes.filter(isInNamespace)).map((application) => (
                 <ApplicationPanel key={application.title} application={application} />
               ))}
-              {omittedCount > 0 && <p className="quiet">{t('more', { count: omittedCount })}</p>}
+              {pager(omittedCount > 0 ? skip + runtimes.length : undefined)}
             </div>
           ) : name === '' ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>

@@ -61,8 +61,9 @@ export class ReportDirectory<Report, View> {
     return views.toSorted((a, b) => (kind.sortKeyOf(a) < kind.sortKeyOf(b) ? -1 : 1))
   }
 
-  list(isWanted: (view: View) => boolean = () => true): Selection<View> {
-    return this.#shorten(this.all().filter(isWanted), this.#kind.maxListed)
+  /** @param skip the number of processes on earlier pages. */
+  list(skip: number, isWanted: (view: View) => boolean = () => true): Selection<View> {
+    return this.#shorten(this.all().filter(isWanted), this.#kind.maxListed, skip)
   }
 
   /** @throws SETTEE_HTTP_NOT_FOUND. */
@@ -73,16 +74,16 @@ export class ReportDirectory<Report, View> {
     return this.#shorten(found, kind.maxShown)
   }
 
-  #shorten(views: View[], maxCount: number): Selection<View> {
-    if (views.length <= maxCount) return { views, omittedCount: 0 }
+  #shorten(views: View[], maxCount: number, skip = 0): Selection<View> {
+    if (skip === 0 && views.length <= maxCount) return { views, omittedCount: 0 }
     const kind = this.#kind
     const { unhealthy = [], healthy = [] } = Object.groupBy(views, (view) =>
       kind.isHealthy(view) ? 'healthy' : 'unhealthy',
     )
-    const kept = new Set([...unhealthy, ...healthy].slice(0, maxCount))
+    const kept = new Set([...unhealthy, ...healthy].slice(skip, skip + maxCount))
     return {
       views: kind.putsUnhealthyFirst ? [...kept] : views.filter((view) => kept.has(view)),
-      omittedCount: views.length - maxCount,
+      omittedCount: Math.max(views.length - skip - maxCount, 0),
     }
   }
 }

@@ -18,10 +18,8 @@ export async function checkRepetition(action: string, prepare: Prepare): Promise
   answers.push(await site.send(action, request))
   const first = answers.find(({ status }) => status === 200)
   assert.ok(first, answers[0]!.text)
-  // Only a download cannot be answered twice.
-  const isDownload = first.headers['content-type'] === 'application/octet-stream'
   for (const answer of answers.filter((one) => one !== first)) {
-    if (isDownload) assert.match(answer.text, /SETTEE_HTTP_ALREADY_DONE/)
+    if (scenario.isAnsweredOnce && answer.status !== 200) assert.match(answer.text, /SETTEE_HTTP_ALREADY_DONE/)
     else assert.equal(answer.text, first.text)
   }
   const change = await waitForOutcome(site, request)
@@ -46,7 +44,7 @@ export async function checkConcurrentChange(action: string, prepare: Prepare): P
   const request = await site.complete(action, scenario.request)
   if (typeof interfere === 'string') {
     assert.ok(!('ifMatch' in request), 'an action with a precondition needs a concurrent change')
-    await site.call(action, request)
+    assert.equal((await site.send(action, request)).status, 200)
   } else {
     await interfere()
     const state = await scenario.readState()

@@ -22,6 +22,8 @@ export interface Scenario {
    * refused. Or a sentence that says why no state can make the action wrong.
    */
   readonly interfere: (() => Promise<unknown>) | string
+  /** Set if a repetition cannot get the first response: that is a download, or its node is gone. */
+  readonly isAnsweredOnce?: true
   /** Makes the action fail, at once or later. May return fields that replace those of `request`. */
   fail(): Fields | void | Promise<Fields | void>
   /** Present if the action can be reverted: a later change with which the revert must conflict. */

@@ -35,7 +35,7 @@ test('a shortened list keeps the unhealthy gateways, and stays sorted', async ()
   for (let number = 100; number < 200; number++) connect(`g${number}`, healthy)
 
   const unhealthyIds = ['x-audit', 'x-file', 'x-silent', 'x-topic', 'x-unlinked']
-  const listed = directory.list()
+  const listed = directory.list(0)
   assert.equal(listed.omittedCount, 5)
   assert.deepEqual(
     listed.views.slice(-6).map(({ id }) => id),

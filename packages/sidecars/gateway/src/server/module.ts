@@ -28,8 +28,8 @@ export const gatewayServer: Module = defineModule({
       handlers: {
         identifySites: (request, { caller }) => sites.identify(request, caller),
         listAttempts: ({ xid, callId }) => listAttempts(ctx, xid, callId),
-        list() {
-          const { views, omittedCount } = directory.list()
+        list({ skip }) {
+          const { views, omittedCount } = directory.list(skip)
           return { gateways: views.map(summarize), omittedCount }
         },
         show({ name }) {

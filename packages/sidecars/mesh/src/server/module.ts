@@ -27,8 +27,8 @@ export const meshServer: Module = defineModule({
         return [`no sidecar "${application}" is connected, so ${documentKey} has not been checked`]
       },
       handlers: {
-        list() {
-          const { views, omittedCount } = directory.list()
+        list({ skip }) {
+          const { views, omittedCount } = directory.list(skip)
           // Parsing drops the lists of each report.
           return { sidecars: views.map((view) => v.parse(SidecarRow, view)), omittedCount }
         },

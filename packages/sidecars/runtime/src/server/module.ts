@@ -19,9 +19,9 @@ export const runtimeServer: Module = defineModule({
       onReport: (report, from) => directory.record(report, from),
       incidents: () => findIncidents(directory.all(), ctx.clock.now()),
       handlers: {
-        list({ name: search = '' }) {
+        list({ name: search = '', skip }) {
           const text = search.trim().toLowerCase()
-          const { views, omittedCount } = directory.list(({ name }) =>
+          const { views, omittedCount } = directory.list(skip, ({ name }) =>
             name.toLowerCase().includes(text),
           )
           return { runtimes: views, omittedCount }
