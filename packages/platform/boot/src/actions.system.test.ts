@@ -40,11 +40,15 @@ async function startValve(t: TestContext) {
           describe({ message: 'set', undo: { method: 'set', request: { level: before } } })
           return ++valve.setCount
         },
-        flush: ({ level }, { describe }) => describe({ message: 'flushed', before: `${level}`, after: '0', pending: level }),
+        flush: ({ level }, { describe }) =>
+          describe({ message: 'flushed', before: `${level}`, after: '0', pending: level }),
       },
     }),
   })
-  const app = createApp({ name: 'plant', dataDir: createTemporaryFolder(t) }).use([module, http({ port: 0 })])
+  const app = createApp({ name: 'plant', dataDir: createTemporaryFolder(t) }).use([
+    module,
+    http({ port: 0 }),
+  ])
   let plane = await startControlPlane(t, app)
   async function post(path: string, fields: object) {
     const body = JSON.stringify({ by: 'ada', ...fields })
@@ -55,8 +59,9 @@ async function startValve(t: TestContext) {
   return {
     valve,
     post,
-    list: async (query = '') => (await ask(plane.url, `/api/v1/system/changes${query}`)).json<Change[]>(),
-    async restart() {
+    list: async (query = '') =>
+      (await ask(plane.url, `/api/v1/system/changes${query}`)).json<Change[]>(),
+    restart: async () => {
       await plane.stop()
       plane = await startControlPlane(t, app)
     },
@@ -78,7 +83,9 @@ test('a request id is used once, also across a restart, and not for another requ
 
 test('of many operators who have seen the same state, one acts; a script needs to have seen nothing', async (t) => {
   const { valve, post } = await startValve(t)
-  const answers = await Promise.all(Array.from({ length: 100 }, (_, i) => post('level', { level: i + 1, ifMatch: 0 })))
+  const answers = await Promise.all(
+    Array.from({ length: 100 }, (_, i) => post('level', { level: i + 1, ifMatch: 0 })),
+  )
   assert.equal(answers.filter((one) => one === 'SETTEE_HTTP_CHANGED').length, 99)
   assert.equal(valve.setCount, 1)
   assert.equal(await post('level', { level: 500 }), 2)
@@ -89,7 +96,10 @@ test('a subject that cannot be read is neither changed nor taken for changed', a
   await post('level', { level: 1 })
   valve.isUnreadable = true
   assert.equal(await post('level', { level: 2, ifMatch: 1 }), 'SETTEE_HTTP_UNAVAILABLE')
-  assert.deepEqual((await list()).at(-1)!.undo, { method: 'set', request: { level: 0, ifMatch: 1 } })
+  assert.deepEqual((await list()).at(-1)!.undo, {
+    method: 'set',
+    request: { level: 0, ifMatch: 1 },
+  })
 })
 
 test('outcomes that come after a restart are recorded', async (t) => {

@@ -109,7 +109,9 @@ export class ActionRunner {
       return this.#record(action, subject, key)
     }
     const response = (this.#queues.get(key) ?? Promise.resolve()).then(record)
-    const release = (): void => void (this.#queues.get(key) === end && this.#queues.delete(key))
+    const release = (): void => {
+      if (this.#queues.get(key) === end) this.#queues.delete(key)
+    }
     const end = response.then(release, release)
     this.#queues.set(key, end)
     return response

@@ -114,19 +114,31 @@ export const Change = v.object({
 })
 export type Change = ShownBy<typeof Change>
 
-/** Returns the fields of a request that name its target, such as `topic: orders, group: billing`. */
+/** Returns the fields of a request that name its target, such as `(topic: orders, group: billing)`. */
 export function formatTarget(request: Change['request']): string {
   const fields = Object.entries(request).filter(
     ([name, value]) =>
       ['string', 'number'].includes(typeof value) && value !== '' && !name.startsWith('if'),
   )
-  return fields.map(([name, value]) => `${name}: ${String(value).slice(0, 100)}`).join(', ')
+  const text = fields
+    .map(([name, value]) => `${name}: ${String(value).slice(0, 100).toWellFormed()}`)
+    .join(', ')
+  return text === '' ? '' : `(${text})`
+}
+
+/** Names an action and its target, such as `registry set weight (address: 10.0.0.7:12200)`. */
+export function formatAction({
+  module,
+  method,
+  request,
+}: Pick<Change, 'module' | 'method' | 'request'>): string {
+  const words = method.replaceAll(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
+  return `${module} ${words} ${formatTarget(request)}`.trimEnd()
 }
 
 /** The message of a change that has not been carried out. */
 export function describeAttempt(change: Pick<Change, 'module' | 'method' | 'request'>): string {
-  const target = formatTarget(change.request)
-  return `tried ${change.module} ${change.method}${target === '' ? '' : ` (${target})`}`
+  return `tried ${formatAction(change)}`
 }
 
 /** The status of the hash chain that protects the change log against alteration. */

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { createMemoryJournal, createReplica, type MemoryJournal } from '@settee/journal/internal'
 import { createManualClock } from '@settee/kit'
 import { ChangeMachine } from './change-machine.ts'
-import { createChangeLog, type ChangeLog } from './changes.ts'
+import { ReplicatedChangeLog, type ChangeLog } from './changes.ts'
 
 const start = {
   by: 'ada',
@@ -19,7 +19,7 @@ async function openLog(): Promise<{ readonly log: ChangeLog; readonly journal: M
   const machine = new ChangeMachine()
   const replica = createReplica({ journal, machine })
   await replica.start()
-  return { log: createChangeLog(machine, replica, createManualClock()), journal }
+  return { log: new ReplicatedChangeLog(machine, replica, createManualClock()), journal }
 }
 
 const done = (after = '') => ({

@@ -75,120 +75,150 @@ export interface ChangeLog {
   readonly version: number
 }
 
-/**
- * @param machine the state machine that `replica` replicates.
- * @param log returns the logger that reports each new head of the chain, and each change whose end
- *   cannot be recorded.
- */
-export function createChangeLog(
-  machine: ChangeMachine,
-  replica: Replica<string, void>,
-  clock: Clock,
-  log: () => Logger = () => processLogger,
-): ChangeLog {
-  const runningIds = new Set<number>()
+export class ReplicatedChangeLog implements ChangeLog {
+  readonly #machine: ChangeMachine
+  readonly #replica: Replica<string, void>
+  readonly #clock: Clock
+  readonly #log: () => Logger
+  readonly #runningIds = new Set<number>()
   /**
    * The newest link that is not durable yet. The next link is chained to it without waiting, so
    * that both can share a flush.
    */
-  let pendingLink: (ReturnType<typeof seal> & { readonly lastId: number }) | undefined
-  const lastId = (): number => (pendingLink ?? machine).lastId
+  #pendingLink: (ReturnType<typeof seal> & { readonly lastId: number }) | undefined
 
-  function append(entry: ChangeEntry, options?: AppendOptions): Promise<string> {
+  /**
+   * @param machine the state machine that `replica` replicates.
+   * @param log returns the logger that reports each new head of the chain, and each change whose
+   *   end cannot be recorded.
+   */
+  constructor(
+    machine: ChangeMachine,
+    replica: Replica<string, void>,
+    clock: Clock,
+    log: () => Logger = () => processLogger,
+  ) {
+    this.#machine = machine
+    this.#replica = replica
+    this.#clock = clock
+    this.#log = log
+  }
+
+  get chain(): Chain {
+    return this.#machine.chain
+  }
+
+  get version(): number {
+    return this.#replica.stats().appliedIndex
+  }
+
+  get #lastId(): number {
+    return (this.#pendingLink ?? this.#machine).lastId
+  }
+
+  async record<Result>(
+    start: ChangeStart,
+    work: () => Promise<{ readonly result: Result; readonly end: ChangeEffect }>,
+  ): Promise<Result> {
+    const id = this.#lastId + 1
+    await this.#append({ kind: 'begin', id, at: this.#clock.now(), start: toStored(start) })
+    this.#runningIds.add(id)
+    try {
+      const { result, end } = await work()
+      await this.#finish(id, { ...end, outcome: 'done', refusal: '' })
+      return result
+    } catch (error) {
+      const end = { message: start.message, before: '', after: '', undo: null }
+      const outcome = isSetteeError(error, 'SETTEE_HTTP_UNANSWERED') ? 'lost' : 'refused'
+      await this.#finish(id, { ...end, outcome, refusal: messageOf(error) })
+      throw error
+    } finally {
+      this.#runningIds.delete(id)
+    }
+  }
+
+  list(limit: number, before = Infinity): readonly Change[] {
+    const older = [...this.#machine.changes.values()].filter(({ id }) => id < before)
+    return older.slice(-limit).toReversed().map(this.#show)
+  }
+
+  findByRequestId(requestId: string): Change | undefined {
+    const stored = [...this.#machine.changes.values()].findLast(
+      (one) => one.requestId === requestId,
+    )
+    return stored && this.#show(stored)
+  }
+
+  lastIdOf(module: string): number {
+    return this.#machine.lastIdByModule.get(module) ?? 0
+  }
+
+  listPending(): ReturnType<ChangeLog['listPending']> {
+    return Array.from(this.#machine.pendingIds, (id) => {
+      const stored = this.#machine.changes.get(id)!
+      return { ...stored.pending!, change: this.#show(stored) }
+    })
+  }
+
+  async settle(id: number, outcome: Outcome): Promise<void> {
+    const stored = this.#machine.changes.get(id)
+    const hasFailedLater = outcome.outcome === 'failed' && stored?.outcome === 'done'
+    if (!(stored?.pending || hasFailedLater) || this.#runningIds.has(id)) return
+    this.#runningIds.add(id)
+    try {
+      await this.#appendEnd(id, outcome.outcome, toStoredOutcome(outcome))
+    } finally {
+      this.#runningIds.delete(id)
+    }
+  }
+
+  export(): ChainExport {
+    return this.#machine.export()
+  }
+
+  readonly #show = (stored: StoredChange): Change =>
+    fromStored(stored, this.#runningIds.has(stored.id))
+
+  /** Never rejects, because the change has taken effect even if it cannot be recorded. */
+  async #finish(id: number, end: ChangeEnd): Promise<void> {
+    const [shown, outcome] = end.pending
+      ? (['pending', 'underWay'] as const)
+      : [end.outcome, end.outcome]
+    try {
+      await this.#appendEnd(id, shown, { ...toStored(end), outcome })
+    } catch (cause) {
+      const summary = `change ${id} was ${shown}, but is shown as lost`
+      this.#log().warn(new Error(`${summary}: ${messageOf(cause)}`, { cause }))
+    }
+  }
+
+  /** Uses the reserved space, so that a change that has begun can end on a full disk. */
+  async #appendEnd(
+    id: number,
+    outcome: Change['outcome'],
+    end: Partial<StoredChange>,
+  ): Promise<void> {
+    const head = await this.#append({ kind: 'end', id, end }, { reserve: true })
+    this.#log().info(`change ${id} is ${outcome}; the latest hash of the change log is ${head}`)
+  }
+
+  #append(entry: ChangeEntry, options?: AppendOptions): Promise<string> {
     const link = {
-      ...seal(pendingLink ?? machine.head, entry),
-      lastId: Math.max(lastId(), entry.id),
+      ...seal(this.#pendingLink ?? this.#machine.head, entry),
+      lastId: Math.max(this.#lastId, entry.id),
     }
     return new Promise((resolve, reject) => {
       let isSettled = false
       const done = (error: Error | undefined): void => {
         isSettled = true
-        if (pendingLink === link) pendingLink = undefined
+        if (this.#pendingLink === link) this.#pendingLink = undefined
         if (error === undefined) resolve(formatHead(link))
         else reject(error)
       }
       // A replica either refuses a link synchronously, or fails all pending links together.
-      replica.propose(link.line, done, options)
-      if (!isSettled) pendingLink = link
+      this.#replica.propose(link.line, done, options)
+      if (!isSettled) this.#pendingLink = link
     })
-  }
-
-  /** Never rejects, because the change has taken effect even if it cannot be recorded. */
-  async function finish(id: number, end: ChangeEnd): Promise<void> {
-    const outcome = end.pending === undefined ? end.outcome : 'underWay'
-    try {
-      // Uses the reserved space, so that a change that has begun can end on a full disk.
-      const head = await append(
-        { kind: 'end', id, end: { ...toStored(end), outcome } },
-        { reserve: true },
-      )
-      log().info(
-        `change ${id} is ${end.pending ? 'pending' : end.outcome}; the latest hash of the change log is ${head}`,
-      )
-    } catch (cause) {
-      const summary = `change ${id} was ${end.outcome}, but is shown as lost`
-      log().warn(new Error(`${summary}: ${messageOf(cause)}`, { cause }))
-    }
-  }
-
-  const show = (stored: StoredChange): Change => fromStored(stored, runningIds.has(stored.id))
-
-  return {
-    async record(start, work) {
-      const id = lastId() + 1
-      await append({ kind: 'begin', id, at: clock.now(), start: toStored(start) })
-      runningIds.add(id)
-      try {
-        const { result, end } = await work()
-        await finish(id, { ...end, outcome: 'done', refusal: '' })
-        return result
-      } catch (error) {
-        const refusal = messageOf(error)
-        const end = { message: start.message, before: '', after: '', undo: null }
-        const outcome = isSetteeError(error, 'SETTEE_HTTP_UNANSWERED') ? 'lost' : 'refused'
-        await finish(id, { ...end, outcome, refusal })
-        throw error
-      } finally {
-        runningIds.delete(id)
-      }
-    },
-    list: (limit, before = Infinity) =>
-      [...machine.changes.values()]
-        .filter(({ id }) => id < before)
-        .slice(-limit)
-        .toReversed()
-        .map(show),
-    findByRequestId(requestId) {
-      const stored = [...machine.changes.values()].findLast((one) => one.requestId === requestId)
-      return stored && show(stored)
-    },
-    lastIdOf: (module) => machine.lastIdByModule.get(module) ?? 0,
-    listPending: () =>
-      Array.from(machine.pendingIds, (id) => {
-        const stored = machine.changes.get(id)!
-        return { ...stored.pending!, change: show(stored) }
-      }),
-    async settle(id, outcome) {
-      const hasFailedLater =
-        outcome.outcome === 'failed' && machine.changes.get(id)?.outcome === 'done'
-      if (!(machine.pendingIds.has(id) || hasFailedLater) || runningIds.has(id)) return
-      runningIds.add(id)
-      try {
-        const head = await append({ kind: 'end', id, end: toStoredOutcome(outcome) })
-        log().info(
-          `change ${id} is ${outcome.outcome}; the latest hash of the change log is ${head}`,
-        )
-      } finally {
-        runningIds.delete(id)
-      }
-    },
-    get chain() {
-      return machine.chain
-    },
-    export: () => machine.export(),
-    get version() {
-      return replica.stats().appliedIndex
-    },
   }
 }
 

@@ -23,7 +23,7 @@ import type { ListenerInfo } from './api.ts'
 import type { ProcessConfig } from './base-settings.ts'
 import type { RunningApp, StartOptions } from './app-types.ts'
 import { ChangeMachine } from './change-machine.ts'
-import { createChangeLog, type ChangeLog } from './changes.ts'
+import { ReplicatedChangeLog, type ChangeLog } from './changes.ts'
 import type { Membership } from './cluster.ts'
 import {
   createControlPlaneAddresses,
@@ -127,7 +127,12 @@ export class RunningProcess implements RunningApp {
         ? (this.#membership = this.#createMembership(journals)).journals
         : journals
     const machine = new ChangeMachine()
-    this.#changes = createChangeLog(machine, this.#replicate('changes', machine), clock, this.#log)
+    this.#changes = new ReplicatedChangeLog(
+      machine,
+      this.#replicate('changes', machine),
+      clock,
+      this.#log,
+    )
     this.context = this.#contextOf(applicationModule)
     this.#createModules()
   }

@@ -1,7 +1,7 @@
 /** The search: joins the events that the modules and the change log have for a key. */
 import { messageOf } from '@settee/kit/internal'
 import {
-  describeAttempt,
+  formatAction,
   timelinePageLength,
   type Change,
   type Incident,
@@ -75,12 +75,13 @@ function describeChange(change: Change): ModuleEvent {
   const { at, module, method, request, by, why, outcome } = change
   const event = { at, module, subject: by, why, page: '/changes' }
   if (outcome !== 'done') {
-    const message = `${describeAttempt({ module, method, request: {} })}: ${outcome}`
+    const action = formatAction({ module, method, request: {} })
+    const message = `tried ${action}: ${outcome}`
     return {
       ...event,
       kind: 'change.attempt',
       message,
-      values: { action: `${module} ${method}`, changes: outcome },
+      values: { action, changes: outcome },
     }
   }
   const values = Object.entries(request).map(([name, value]) => [name, String(value)] as const)

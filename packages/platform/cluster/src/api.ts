@@ -118,7 +118,10 @@ const contract = defineContract('settee.Cluster', {
 
 export const clusterApi = withPreconditions(contract, {
   stepDown: { read: 'nodes', select: ({ epoch }) => epoch },
-  forget: { read: 'nodes', select: ({ nodes }, { address }) => nodes.find((one) => one.address === address)?.role },
+  forget: {
+    read: 'nodes',
+    select: ({ nodes }, { address }) => nodes.find((one) => one.address === address)?.role,
+  },
   addMember: { read: 'nodes', select: listMemberNames },
   removeMember: { read: 'nodes', select: listMemberNames },
 })

@@ -18,12 +18,26 @@ test('an incident keeps its age across restarts until it has ended', async (t) =
     name: 'watcher',
     summary: '',
     create: () => ({
-      incidents: () => Array.from(open, ([id, since]) => ({ id, kind: 'stuck', message: id, values: {}, since, page: '/' })),
+      incidents: () =>
+        Array.from(open, ([id, since]) => ({
+          id,
+          kind: 'stuck',
+          message: id,
+          values: {},
+          since,
+          page: '/',
+        })),
     }),
   })
-  const app = createApp({ name: 'settee', dataDir }).use([config, incidentAges, watcher, http({ port: 0 })])
+  const app = createApp({ name: 'settee', dataDir }).use([
+    config,
+    incidentAges,
+    watcher,
+    http({ port: 0 }),
+  ])
   let site = new Site(await startControlPlane(t, app, { clock }))
-  const readStarts = async () => Object.fromEntries((await site.call('system.incidents')).map((one) => [one.id, one.since]))
+  const readStarts = async () =>
+    Object.fromEntries((await site.call('system.incidents')).map((one) => [one.id, one.since]))
   async function restart(): Promise<void> {
     await site.plane.stop()
     open.clear()
@@ -33,7 +47,9 @@ test('an incident keeps its age across restarts until it has ended', async (t) =
 
   const began = clock.now()
   for (const id of ['early', 'late', 'gone']) open.set(id, began)
-  await until(() => documentsOf(site.plane.context).own.read('incident-starts'), { onPoll: () => clock.advance(100) })
+  await until(() => documentsOf(site.plane.context).own.read('incident-starts'), {
+    onPoll: () => clock.advance(100),
+  })
   await restart()
   await restart()
   open.set('early', clock.now())

@@ -167,7 +167,7 @@ function ReasonForm(
     return form.current === null ? undefined : next
   })
   const describe = (failure: Error): string =>
-    failure instanceof ApiError && failure.status !== 502
+    failure instanceof ApiError
       ? capitalize(translateMessage({ module: api.module, message: failure.message }))
       : t('reason.unanswered')
 

@@ -83,6 +83,8 @@ export const en = {
   'overview.cards': '{count} area needs attention | {count} areas need attention',
   'overview.card': '{title}: {problems}',
   'overview.unreadable': 'its data could not be loaded',
+  'overview.unknown': 'The status is unknown',
+  'overview.unknownHint': 'The control plane does not answer. The last known status was: {status}',
   'overview.loading': 'Checking the status',
   'overview.loadingHint': 'Some cards are still loading.',
   'overview.notReady': 'The control plane is not ready',
@@ -168,7 +170,7 @@ export const en = {
     'The control plane did not answer. You can confirm again here, because the action will not happen twice.',
   'reason.reviewed': 'I have checked the current state',
   'reason.withdrawn':
-    'The dialog “{title}” was closed, because the state has changed and the action is no longer offered. You have changed nothing.',
+    'The dialog “{title}” was closed, because the state has changed and the action is no longer offered.',
   'reason.kept': 'Your name and reason are stored in the change log.',
 
   'find.field': 'Find',

@@ -81,6 +81,8 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'overview.cards': '{count} 个方面需要关注',
   'overview.card': '{title}：{problems}',
   'overview.unreadable': '数据加载失败',
+  'overview.unknown': '当前状态未知',
+  'overview.unknownHint': '控制面没有应答。最后已知的状态：{status}',
   'overview.loading': '正在检查状态',
   'overview.loadingHint': '部分卡片仍在加载。',
   'overview.notReady': '控制面未就绪',
@@ -161,8 +163,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'reason.required': '（必填）',
   'reason.unanswered': '控制面没有应答。可以在这里再次确认，该操作不会执行两次。',
   'reason.reviewed': '我已核对当前状态',
-  'reason.withdrawn':
-    '对话框“{title}”已关闭，因为状态已经改变，该操作不再可用。您没有作出任何变更。',
+  'reason.withdrawn': '对话框“{title}”已关闭，因为状态已经改变，该操作不再可用。',
   'reason.kept': '姓名与原因会保存在变更记录中。',
 
   'find.field': '查找',

@@ -1,5 +1,5 @@
 /** The change log: operator, change, reason, old and new values, and a button to revert. */
-import { describeAttempt, formatTarget, type Change } from '@settee/boot/internal/api'
+import { describeAttempt, formatAction, type Change } from '@settee/boot/internal/api'
 import type { ReactNode } from 'react'
 import { Label, type Tone } from '../components/label.tsx'
 import { EmptyState, Loaded } from '../components/load-state.tsx'
@@ -140,15 +140,10 @@ function useColumns(): readonly Column<Change>[] {
 function Description({ change }: { readonly change: Change }): ReactNode {
   const { t } = useMessages()
   const translateMessage = useModuleMessage()
-  const { module, method, request, outcome, message } = change
+  const { method, request, outcome, message } = change
   if (outcome !== 'refused' && message !== describeAttempt(change))
     return <span>{translateMessage(change, `change.${method}`, request as MessageValues)}</span>
-  return (
-    <span>
-      {t('changes.attempt', { action: `${module} ${method}` })}{' '}
-      <UserText text={formatTarget(request)} />
-    </span>
-  )
+  return <UserText text={t('changes.attempt', { action: formatAction(change) })} />
 }
 
 /** The modules whose changes record a status by its name in the API, such as `resting`. */

@@ -51,6 +51,12 @@ export function explainHealth(
   return { level: 'fine', message: t('overview.fine'), notes: [t('overview.fineHint')] }
 }
 
+/** The headline while the control plane does not answer. */
+export function explainOutage({ message }: Health, t: Translate): Health {
+  const notes = [t('overview.unknownHint', { status: message })]
+  return { level: 'waiting', message: t('overview.unknown'), notes }
+}
+
 function describeCard({ title, isUnreadable, problems }: CardStatus, t: Translate): string[] {
   const all = isUnreadable ? [t('overview.unreadable'), ...problems] : problems
   const shown = all.length > maxProblemsPerCard ? [...all.slice(0, maxProblemsPerCard), '…'] : all

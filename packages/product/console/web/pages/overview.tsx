@@ -8,12 +8,13 @@ import { Loaded } from '../components/load-state.tsx'
 import { IncidentList } from '../components/incident-list.tsx'
 import { Facts } from '../components/panel.tsx'
 import { queryOptionsFor, system, useAnswer, useServerNow } from '../live/answers.ts'
+import { useLive } from '../live/live.tsx'
 import { useTitle } from '../use-address.ts'
 import { useSections, useModuleMessage } from '../use-sections.ts'
 import { useLanguage, useMessages } from '../messages/language.tsx'
 import { createTranslate } from '../messages/translate.ts'
 import { useCardStatuses } from './card-statuses.ts'
-import { explainHealth, type CardStatus, type Health } from './health.ts'
+import { explainHealth, explainOutage, type CardStatus, type Health } from './health.ts'
 
 /** The number of incidents that the overview page lists. */
 const maxShownIncidents = 3
@@ -69,12 +70,9 @@ function HealthBanner(props: {
     ...one,
     message: translateMessage(one),
   }))
-  const { level, message, notes } = explainHealth(
-    { ...overview, notReadyReasons },
-    useDelays(),
-    cards,
-    t,
-  )
+  const health = explainHealth({ ...overview, notReadyReasons }, useDelays(), cards, t)
+  const isStale = useLive().connection.phase === 'waiting'
+  const { level, message, notes } = isStale ? explainOutage(health, t) : health
   const { data: incidents = [] } = useAnswer(system, 'incidents')
   return (
     <section className="health" data-level={level}>

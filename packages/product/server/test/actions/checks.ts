@@ -19,7 +19,8 @@ export async function checkRepetition(action: string, prepare: Prepare): Promise
   const first = answers.find(({ status }) => status === 200)
   assert.ok(first, answers[0]!.text)
   for (const answer of answers.filter((one) => one !== first)) {
-    if (scenario.isAnsweredOnce && answer.status !== 200) assert.match(answer.text, /SETTEE_HTTP_ALREADY_DONE/)
+    if (scenario.isAnsweredOnce && answer.status !== 200)
+      assert.match(answer.text, /SETTEE_HTTP_ALREADY_DONE/)
     else assert.equal(answer.text, first.text)
   }
   const change = await waitForOutcome(site, request)

@@ -12,9 +12,20 @@ import { until } from '@settee/test-support/until'
 import { format } from '../../src/format/module.ts'
 import { Site, type Fields, type Row } from './row.ts'
 
-const current = createApp({ name: 'settee', version: '0.5.0' }).use([log, cluster, format, config, http({ port: 0 })])
+const current = createApp({ name: 'settee', version: '0.5.0' }).use([
+  log,
+  cluster,
+  format,
+  config,
+  http({ port: 0 }),
+])
 /** Like release 0.4.0, it does not store a format version. */
-const previous = createApp({ name: 'settee', version: '0.4.0' }).use([log, cluster, config, http({ port: 0 })])
+const previous = createApp({ name: 'settee', version: '0.4.0' }).use([
+  log,
+  cluster,
+  config,
+  http({ port: 0 }),
+])
 const quiet = { 'log.level': 'off' }
 
 /** Like a client, it repeats a request while no node leads. */
@@ -45,10 +56,22 @@ async function startPair(stack: AsyncDisposableStack) {
 /** Starts the members `a` and `b`. */
 async function startRaft(stack: AsyncDisposableStack) {
   const addresses = { a: `127.0.0.1:${await freePort()}`, b: `127.0.0.1:${await freePort()}` }
-  const settingsOf = (name: string, journal: string) => ({ ...quiet, 'cluster.name': name, data: createTemporaryFolder(stack), journal })
-  const site = new ClusterSite(await startControlPlane(stack, current, { settings: settingsOf('a', `raft://a=${addresses.a}`) }))
+  const settingsOf = (name: string, journal: string) => ({
+    ...quiet,
+    'cluster.name': name,
+    data: createTemporaryFolder(stack),
+    journal,
+  })
+  const site = new ClusterSite(
+    await startControlPlane(stack, current, {
+      settings: settingsOf('a', `raft://a=${addresses.a}`),
+    }),
+  )
   const request = { name: 'b', address: addresses.b }
-  const settings = { ...settingsOf('b', `raft://a=${addresses.a},b=${addresses.b}`), 'cluster.join': 'true' }
+  const settings = {
+    ...settingsOf('b', `raft://a=${addresses.a},b=${addresses.b}`),
+    'cluster.join': 'true',
+  }
   const started = startControlPlane(stack, current, { settings, onFailed() {} })
   await until(async () => (await site.send('cluster.addMember', request)).status === 200)
   await started
@@ -64,8 +87,9 @@ export const clusterRows: Record<string, Row> = {
     start: startPair,
     needsOwnSite: true,
     prepare(site) {
-      const readLeader = async () => (await site.call('cluster.nodes')).nodes.find(({ role }) => role === 'leader')?.address
-const follower = site.plane.context.cluster!.self.address
+      const readLeader = async () =>
+        (await site.call('cluster.nodes')).nodes.find(({ role }) => role === 'leader')?.address
+      const follower = site.plane.context.cluster!.self.address
       return {
         request: {},
         readState: readLeader,
@@ -84,7 +108,8 @@ const follower = site.plane.context.cluster!.self.address
     start: startPair,
     needsOwnSite: true,
     async prepare(site) {
-      const readRoles = async () => (await site.call('cluster.nodes')).nodes.map(({ role }) => role).toSorted()
+      const readRoles = async () =>
+        (await site.call('cluster.nodes')).nodes.map(({ role }) => role).toSorted()
       const request = { address: site.leader.context.cluster!.self.address }
       // To the follower, this looks like a process that was killed.
       site.leader.context.cluster.channels.port.stop()

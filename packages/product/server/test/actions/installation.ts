@@ -16,7 +16,12 @@ import { Site, type Fields, type Row } from './row.ts'
 
 const start = (stack: AsyncDisposableStack) => Site.start(stack)
 const startStored = (stack: AsyncDisposableStack, settings = {}) =>
-  Site.start(stack, { data: createTemporaryFolder(stack), 'mq.min-free': 0, 'log.level': 'off', ...settings })
+  Site.start(stack, {
+    data: createTemporaryFolder(stack),
+    'mq.min-free': 0,
+    'log.level': 'off',
+    ...settings,
+  })
 
 async function createUsedFolder(stack: AsyncDisposableStack): Promise<string> {
   const data = createTemporaryFolder(stack)
@@ -48,8 +53,14 @@ async function startHeld(stack: AsyncDisposableStack) {
       if (store.isBroken) throw new Error('the store is unavailable')
     },
   }
-  const app = createControlPlane().use(defineModule({ name: 'store', summary: '', create: () => store }))
-  const settings = { data: createTemporaryFolder(stack), 'installation.hold': 'restored today', 'log.level': 'off' }
+  const app = createControlPlane().use(
+    defineModule({ name: 'store', summary: '', create: () => store }),
+  )
+  const settings = {
+    data: createTemporaryFolder(stack),
+    'installation.hold': 'restored today',
+    'log.level': 'off',
+  }
   return Object.assign(new Site(await startControlPlane(stack, app, { settings })), { store })
 }
 
@@ -59,7 +70,8 @@ class BackupSite extends Site {
 
   override async send(action: string, request?: Fields) {
     const answer = await super.send(action, request)
-    if (answer.headers['content-type'] === 'application/octet-stream') this.downloads.push(answer.bytes)
+    if (answer.headers['content-type'] === 'application/octet-stream')
+      this.downloads.push(answer.bytes)
     return answer
   }
 }
@@ -124,7 +136,9 @@ export const installationRows: Record<string, Row> = {
   'state.release': {
     start,
     async prepare(site, name, stack) {
-      const app = await createApplication({ name }).start({ argv: [`--url=${site.url}`, '--log.level=off'] })
+      const app = await createApplication({ name }).start({
+        argv: [`--url=${site.url}`, '--log.level=off'],
+      })
       stack.defer(() => app.stop())
       const readLocks = async () => (await site.call('state.locks', { application: name })).locks
       const lock = await locks(app.context).acquire('settlement')

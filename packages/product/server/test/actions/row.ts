@@ -32,7 +32,7 @@ export interface Scenario {
 
 export interface Row<Fixture extends Site = Site> {
   /** Rows with the same function share its result, unless they have `needsOwnSite`. */
-  start(stack: AsyncDisposableStack): Promise<Fixture>
+  readonly start: (stack: AsyncDisposableStack) => Promise<Fixture>
   readonly needsOwnSite?: true
   /**
    * @param name is new in each call.
@@ -81,7 +81,7 @@ export class Site {
   }
 
   /** Returns the response, which must have the status 200. */
-  async call<Body = any>(action: string, request: Fields = {}): Promise<Body> {
+  async call<Body>(action: string, request: Fields = {}): Promise<Body> {
     const answer = await this.send(action, request)
     assert.equal(answer.status, 200, `${action}: ${answer.text}`)
     return answer.json()

@@ -30,7 +30,7 @@ test('every change can be reached, and one whose response was lost is not repeat
   await page.goto(`${site.url}/#/changes`)
   const rowOf = (hasText: string | RegExp) => page.getByRole('row').filter({ hasText })
   await rowOf('Blocked 10.0.0.131').getByText('Changed again since').waitFor()
-  await rowOf('Tried registry block ip: no address').getByText('Refused').waitFor()
+  await rowOf('Tried registry block (ip: no address)').getByText('Refused').waitFor()
   await page.getByRole('button', { name: 'Next page' }).click()
   await page.getByText('Blocked 10.0.0.1', { exact: true }).waitFor()
   assert.equal(await rowOf('Blocked').count(), 34)
@@ -40,24 +40,38 @@ test('every change can be reached, and one whose response was lost is not repeat
   // Without events, the page does not learn that the revert has happened.
   await page.route('**/api/v1/events*', () => {})
   await page.reload()
-  await page.route('**/api/v1/registry/**', async (route) => void (await route.fetch(), await route.abort()), { times: 1 })
+  await page.route('**/api/v1/registry/**', (route) => route.fetch().then(() => route.abort()), {
+    times: 1,
+  })
   await openDialog(page, 'Revert')
   await page.click('dialog [type=submit]')
   await page.getByText('The control plane did not answer').waitFor()
   await page.dblclick('dialog [type=submit]')
   await page.locator('dialog').waitFor({ state: 'detached' })
   const changes = await site.call('system.changes', { limit: 2 })
-  assert.deepEqual(changes.map(({ id, outcome }) => `${id} ${outcome}`), ['135 done', '134 done'])
+  assert.deepEqual(
+    changes.map(({ id, outcome }) => `${id} ${outcome}`),
+    ['135 done', '134 done'],
+  )
   await page.unrouteAll({ behavior: 'ignoreErrors' })
   await page.reload()
-  await assertPagesFit(page, site.url, { changes: '/changes' })
+  await assertPagesFit(
+    page,
+    { changes: '/changes', find: '/find?key=10.0.0.131' },
+    async (address) => {
+      await page.goto(`${site.url}/#${address}`)
+      await page.getByText('10.0.0.131').nth(1).waitFor()
+    },
+  )
   assert.deepEqual(browser.complaints, [])
 })
 
 test('a dialog that another operator has made pointless says so, and a page knows the age of its data', async () => {
   await using stack = new AsyncDisposableStack()
   const { site, page } = await open(stack)
-  const app = await createApp({ name: 'billing' }).start({ argv: [`--url=${site.url}`, '--log.level=off'] })
+  const app = await createApp({ name: 'billing' }).start({
+    argv: [`--url=${site.url}`, '--log.level=off'],
+  })
   const { token } = await locks(app.context).acquire('settlement')
   await page.clock.install({ time: '2027-01-04T08:00:00Z' })
   await page.goto(site.url)
@@ -75,5 +89,6 @@ test('a dialog that another operator has made pointless says so, and a page know
   await page.getByText('The control plane has not answered since').waitFor()
   await page.goto(`${site.url}/#/`)
   await page.getByText(/This page shows data from .*, (9|10) min/).waitFor()
+  await page.getByText('The status is unknown').waitFor()
   await keepScreenshot(page, 'overview-stale')
 })

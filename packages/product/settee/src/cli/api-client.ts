@@ -14,7 +14,7 @@ import { sendRequest, type Target } from './send-request.ts'
 export function createClient(options: Fields): ApiClient {
   const target = targetOf(options)
   const { by, why } = options
-  const commandId = String(options['request-id'] || randomUUID())
+  const commandId = (options['request-id'] as string | undefined) || randomUUID()
   let changeCount = 0
   async function call(method: AnyMethod, request: Fields = {}): Promise<unknown> {
     const { name, api } = findModule(method)

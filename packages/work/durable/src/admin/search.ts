@@ -8,7 +8,6 @@ import {
 import { readAttributeFilter } from '../protocol/attributes.ts'
 import type { Kind } from '../server/kind.ts'
 import type { Monitor } from '../server/monitor.ts'
-import type { ListQuery } from './list.ts'
 import { withHistory } from './lookup.ts'
 import type { Row } from './open-rows.ts'
 import { parseJsonOption } from './parse-json.ts'
@@ -29,7 +28,7 @@ export function parseAttributes(kind: Kind, text: string | undefined): Attribute
 export function parseAttributeFilter(
   kind: Kind,
   text: string | undefined,
-): Pick<ListQuery, 'attributes' | 'attributeValue'> {
+): { readonly attributes?: Attributes | undefined; readonly attributeValue?: string } {
   const attributeValue = text?.trim()
   return attributeValue && !/[={]/.test(attributeValue)
     ? { attributeValue }
