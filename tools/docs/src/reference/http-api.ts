@@ -12,7 +12,7 @@ export function renderHttpApi(): string {
       '- Send the token as `Authorization: Bearer TOKEN`. With [login](../operations/security.md), the caller needs at least the role that a route names.',
       '- A GET route takes its fields from the path and the query. Other routes take a JSON body, which also has `by` (who makes the change) and optionally `why`. Both go into the change log. The routes of `discovery` are for applications, and take neither.',
       '- A failed request returns `{ "error": { "code", "message" } }`; see [Error codes](errors.md).',
-      '- `GET /api/v1/events?follow=/tx/transactions` is a stream of server-sent events. It sends the response of that GET route again whenever the response changes. With `&failures=true`, an event named `failure` reports the `address` and `message` of a route that cannot be read.',
+      '- `GET /api/v1/events?follow=/tx/transactions` is a stream of server-sent events. It sends the response of that GET route again whenever the response changes. With `&failures=true`, an event named `failure` reports the `address` and `message` of a route that cannot be read, with `isGone: true` if its item does not exist.',
       '- `/health`, `/ready` and `/metrics` are at the root of the port; see [Monitoring](../operations/monitoring.md).',
     ].join('\n'),
     ...createControlPlane().modules.flatMap(renderModule),

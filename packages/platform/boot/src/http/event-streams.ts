@@ -12,6 +12,7 @@ import type { ServerResponse } from 'node:http'
 import {
   countRange,
   durationRange,
+  isSetteeError,
   messageOf,
   numberOptions,
   type Clock,
@@ -27,8 +28,8 @@ export interface TopicSource {
    */
   versionOf(topic: string): number
   /**
-   * Returns the topic's value as JSON; undefined if there is none, as for an unknown transaction.
-   * Rejects if the value cannot be read.
+   * Returns the topic's value as JSON; undefined if the request is refused. Rejects if the value
+   * cannot be read, with SETTEE_HTTP_NOT_FOUND if there is none, as for an unknown transaction.
    */
   read(topic: string, isForViewer: boolean): Promise<string | undefined>
 }
@@ -91,6 +92,7 @@ class Topic {
   #text: string | undefined
   #version: number | undefined
   #isReading = false
+  #isGone = false
   #failedPolls = 0
 
   constructor(name: string, isForViewer: boolean) {
@@ -112,7 +114,14 @@ class Topic {
       this.#text = text
       this.event = Buffer.from(`event: ${this.name}\ndata: ${text}\n\n`)
     } catch (error) {
-      const data = JSON.stringify({ address: this.name, message: messageOf(error) })
+      const isGone = isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')
+      const data = JSON.stringify({
+        address: this.name,
+        message: messageOf(error),
+        ...(isGone && { isGone }),
+      })
+      if (isGone !== this.#isGone) this.failure = undefined
+      this.#isGone = isGone
       this.failure ??= Buffer.from(`event: failure\ndata: ${data}\n\n`)
     } finally {
       this.#version = version

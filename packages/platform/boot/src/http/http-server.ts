@@ -454,9 +454,12 @@ async function readTopic(
     name: 'streams',
     role: isForViewer ? 'viewer' : 'admin',
   })
-  if (apiResponse.status < 500) return apiResponse.ok ? apiResponse.text() : undefined
+  const { status, ok } = apiResponse
+  if (status < 500 && status !== 404) return ok ? apiResponse.text() : undefined
   const { error } = (await apiResponse.json()) as { error: { message: string } }
-  throw new Error(error.message)
+  throw status === 404
+    ? bootError('SETTEE_HTTP_NOT_FOUND', error.message)
+    : new Error(error.message)
 }
 
 /**

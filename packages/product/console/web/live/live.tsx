@@ -139,11 +139,15 @@ export function findDataTime(client: QueryClient): number | undefined {
 
 /** The query keeps its last value, and the next event of its address clears the error. */
 function storeFailure(client: QueryClient, text: string): void {
-  const { address, message } = JSON.parse(text) as { address: string; message: string }
+  const { address, message, isGone } = JSON.parse(text) as {
+    address: string
+    message: string
+    isGone?: true
+  }
   const query = client.getQueryCache().find({ queryKey: [address], exact: true })
   // A query without a value has the error of its own request.
   if (query?.state.data !== undefined)
-    query.setState({ status: 'error', error: new ApiError(503, message) })
+    query.setState({ status: 'error', error: new ApiError(isGone ? 404 : 503, message) })
 }
 
 function storeEvent(client: QueryClient, { topic, text }: ServerEvent): void {
