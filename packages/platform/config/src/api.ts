@@ -7,6 +7,7 @@ import {
   countUpTo,
   forOperators,
   hiddenText,
+  withPreconditions,
   type Mask,
   type ShownBy,
 } from '@settee/boot/internal/api'
@@ -19,6 +20,13 @@ export { Startup } from './protocol/status.ts'
 export const settingsGroup = 'SETTEE'
 /** Shown in place of a secret. Setting a secret to this text leaves the secret unchanged. */
 export const hidden = '(secret)'
+/** The number of instances in one response of `show`. */
+export const instancePageSize = 200
+
+/** Such a group holds the state of another module, which alone knows what is valid there. */
+export function isInternalGroup(group: string): boolean {
+  return group.startsWith('SETTEE_')
+}
 
 /**
  * A structure can hold a secret under any name, as the headers in a sidecar's document do, so a viewer
@@ -38,6 +46,15 @@ export const Changed = v.object({
   after: v.nullable(v.string()),
 })
 export type Changed = ShownBy<typeof Changed>
+
+/** A viewer never gets the content of a document, because it may have unencrypted passwords. */
+const maskedChanges = v.array(
+  forOperators(Changed, ({ key, before, after }: Changed, mask) => {
+    const hide = (value: string | null): string | null =>
+      key === 'content' ? value && hiddenText : hideValue(key, value, mask)
+    return { key, before: hide(before), after: hide(after) }
+  }),
+)
 
 export const InstanceRow = v.object({
   id: v.string(),
@@ -60,9 +77,11 @@ export const RolloutView = v.object({
   version: v.number(),
   /**
    * `released`: published to all instances. `takenBack`: rolled back by the health gate. `aborted`:
-   * rolled back or acknowledged by an operator.
+   * rolled back by an operator.
    */
   state: v.picklist(['running', 'released', 'takenBack', 'aborted']),
+  /** Whether an operator has acknowledged the rollback by the health gate. */
+  isAcknowledged: v.boolean(),
   /** What the rollout is waiting for, or why it ended, in English. */
   reason: forOperators(v.string()),
   /** The percentage of each step. `step` is the index of the current step. */
@@ -77,13 +96,7 @@ export const RolloutView = v.object({
   atAddresses: v.string(),
   withLabels: v.string(),
   inZone: v.string(),
-  changes: v.array(
-    forOperators(Changed, ({ key, before, after }: Changed, mask) => ({
-      key,
-      before: hideValue(key, before, mask),
-      after: hideValue(key, after, mask),
-    })),
-  ),
+  changes: maskedChanges,
   /**
    * `tried` is the traffic that the new version has served in this step. `control` is the baseline
    * traffic that the health gate compares it with.
@@ -95,6 +108,7 @@ export type RolloutView = ShownBy<typeof RolloutView>
 
 const instanceCounts = {
   instanceCount: v.number(),
+  /** During a rollout, only the instances that have its version. */
   appliedCount: v.number(),
   refusedCount: v.number(),
 }
@@ -131,7 +145,7 @@ export const ApplicationView = v.object({
       default: hideValue(row.key, row.default, mask),
     })),
   ),
-  /** Up to 200 instances. Instances that have not applied their version are listed first. */
+  /** One page of the instances. Instances that have not applied their version are listed first. */
   instances: v.array(InstanceRow),
   /**
    * The running rollout, or the most recent rollout if no version has been published since it
@@ -221,7 +235,7 @@ const planFields = {
       text(
         'Percentage of each step, in rising order; after the last step all instances get the version.',
       ),
-      v.regex(/^(100|[1-9]\d?)(,(100|[1-9]\d?))*$/, 'must be percentages such as 10,50,100'),
+      v.regex(/^(100|[1-9]\d?)(, *(100|[1-9]\d?))*$/, 'must be percentages such as 10,50,100'),
     ),
     '10,50,100',
   ),
@@ -250,7 +264,7 @@ const rolloutFields = {
   ofVersion: v.optional(wholeNumber('Fail unless the rollout is for this version.')),
 }
 
-export const configApi = defineContract('settee.Config', {
+const contract = defineContract('settee.Config', {
   applications: method({
     http: 'GET /applications',
     summary: 'List the applications that have settings, and how many instances have applied them.',
@@ -260,7 +274,10 @@ export const configApi = defineContract('settee.Config', {
   show: method({
     http: 'GET /applications/:application',
     summary: 'Show the settings, instances and rollout of an application.',
-    request: v.object(applicationFields),
+    request: v.object({
+      ...applicationFields,
+      offset: v.optional(wholeNumber('Number of instances to skip; up to 200 are shown.'), 0),
+    }),
     response: ApplicationView,
   }),
   set: method({
@@ -334,7 +351,6 @@ export const configApi = defineContract('settee.Config', {
   }),
   difference: method({
     http: 'GET /documents/:dataId/difference',
-    role: 'operator',
     summary: 'Show the differences between two versions.',
     request: v.object({
       ...documentFields,
@@ -345,7 +361,7 @@ export const configApi = defineContract('settee.Config', {
       ),
       to: v.optional(wholeNumber('The newer version. Default: the current version.')),
     }),
-    response: v.array(Changed),
+    response: maskedChanges,
   }),
   revert: method({
     http: 'POST /documents/:dataId/revert',
@@ -360,7 +376,10 @@ export const configApi = defineContract('settee.Config', {
   documents: method({
     http: 'GET /documents',
     summary: 'List the documents of all groups, most recently changed first.',
-    request: v.object({ limit: countUpTo(10_000, 500) }),
+    request: v.object({
+      limit: countUpTo(10_000, 500),
+      offset: v.optional(wholeNumber('Number of documents to skip.'), 0),
+    }),
     response: v.array(DocumentRow),
   }),
   document: method({
@@ -391,4 +410,69 @@ export const configApi = defineContract('settee.Config', {
     request: v.object({ ...documentFields, ...safetyOptions }),
     response: Release,
   }),
+})
+
+type Names<Field extends string> = Readonly<Record<Field | 'namespace', string>>
+
+const applicationOf = ({ application, namespace }: Names<'application'>) => ({
+  application,
+  namespace,
+})
+const documentOf = ({ dataId, group, namespace }: Names<'dataId' | 'group'>) => ({
+  dataId,
+  group,
+  namespace,
+})
+
+function currentVersionOf(history: readonly VersionRow[]): number {
+  return history.find(({ state }) => state !== 'rollingOut' && state !== 'takenBack')?.version ?? 0
+}
+
+const sameSettings = {
+  read: 'show',
+  request: applicationOf,
+  select: ({ version }: ApplicationRow) => version,
+} as const
+const sameDocument = { read: 'history', request: documentOf, select: currentVersionOf } as const
+
+/** `server/change-log.ts` builds the values of `abort` and `revert` for the reverts of changes. */
+export const configApi = withPreconditions(contract, {
+  set: sameSettings,
+  unset: sameSettings,
+  replace: sameSettings,
+  rollout: sameSettings,
+  adopt: sameSettings,
+  forget: sameSettings,
+  advance: {
+    read: 'show',
+    request: applicationOf,
+    select: ({ rollout }, { all }) =>
+      rollout && {
+        version: rollout.version,
+        state: rollout.state,
+        ...(!all && { step: rollout.step }),
+      },
+  },
+  // A rollback is right at every step.
+  abort: {
+    read: 'show',
+    request: applicationOf,
+    select: ({ rollout }) =>
+      rollout && {
+        version: rollout.version,
+        state: rollout.isAcknowledged ? 'acknowledged' : rollout.state,
+      },
+  },
+  publish: sameDocument,
+  remove: sameDocument,
+  revert: {
+    read: 'history',
+    request: documentOf,
+    select: (history, { to }) => ({
+      version: currentVersionOf(history),
+      canRevert:
+        history[0]?.state !== 'rollingOut' &&
+        (to === 0 || history.some((one) => one.version === to)),
+    }),
+  },
 })

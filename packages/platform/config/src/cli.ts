@@ -50,18 +50,21 @@ export const cli: ModuleCli<typeof configApi.methods> = {
       render: (changes) => renderKeyChanges(changes).join('\n') || 'No differences.',
     },
     documents: {
-      render: (documents) =>
-        renderTable(documents, {
-          columns: {
-            'data id': (one) => one.dataId,
-            group: (one) => one.group,
-            namespace: (one) => one.namespace,
-            version: (one) => one.version,
-            type: (one) => one.type,
-            changed: (one) => formatInstant(one.at),
-          },
-          empty: 'No documents.',
-        }),
+      render: (documents, { limit, offset }) =>
+        paragraphs(
+          renderTable(documents, {
+            columns: {
+              'data id': (one) => one.dataId,
+              group: (one) => one.group,
+              namespace: (one) => one.namespace,
+              version: (one) => one.version,
+              type: (one) => one.type,
+              changed: (one) => formatInstant(one.at),
+            },
+            empty: 'No documents.',
+          }),
+          documents.length === limit && `For more documents, add --offset ${offset + limit}.`,
+        ),
     },
     document: {
       render: ({ dataId, group, namespace, version, type, at, content }) =>

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import type { Change } from '@settee/boot'
 import { configCatalog } from './message-catalog.ts'
 import { TestCluster } from '../test/support/test-cluster.ts'
 
@@ -29,6 +30,32 @@ test('a healthy rollout reaches all instances step by step, and blocks other cha
   })
   assert.ok([1, 2, 4].every((count) => counts.has(count)))
   assert.deepEqual([(await rollout()).state, (await cluster.call('show')).version], ['released', 1])
+  const [released, _refused, begun] = await cluster.get<Change[]>('changes')
+  assert.partialDeepStrictEqual(begun, { undo: null, isSuperseded: true })
+  // A change of another application is no conflict.
+  await cluster.call('set', { of: 'settee', values: { 'shop.sale': true } })
+  assert.deepEqual((await cluster.get<Change[]>('changes'))[1]!.undo, released!.undo)
+  await cluster.call('revert', released!.undo!.request)
+  assert.equal(onSale(), 0)
+})
+
+test('an advance applies only to the step that the operator has seen', async (t) => {
+  const { cluster, onSale, rollout } = await startInstances(t, 4)
+  const { version, appliedCount } = await cluster.call('rollout', {
+    ...sale,
+    steps: '10, 50',
+    manual: true,
+  })
+  assert.equal(appliedCount, 1)
+  const ifMatch = { version, state: 'running', step: 0 }
+  await cluster.call('advance', { ifMatch })
+  await assert.rejects(cluster.call('advance', { ifMatch }), { code: 'SETTEE_HTTP_CHANGED' })
+  await cluster.until(() => onSale() === 2)
+  assert.equal((await rollout()).state, 'running')
+  assert.partialDeepStrictEqual(await cluster.call('abort'), {
+    state: 'aborted',
+    isAcknowledged: false,
+  })
 })
 
 const harms = [
@@ -51,7 +78,14 @@ for (const [name, count, [calls, errors, eachMs], reason] of harms) {
     })
     assert.equal(cluster.changes[0]!.message, 'rolled back version 1 of "stock"')
     assert.match((await cluster.incidents())[0]!.message, reason)
-    await cluster.call('abort')
+    const { since } = (await cluster.call('show')).rollout!
+    await cluster.pass(1000)
+    assert.partialDeepStrictEqual(await cluster.call('abort'), {
+      state: 'takenBack',
+      isAcknowledged: true,
+      since,
+    })
+    assert.match(cluster.changes[0]!.message, /^acknowledged the automatic rollback/)
     assert.deepEqual(await cluster.incidents(), [])
   })
 }

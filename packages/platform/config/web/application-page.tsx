@@ -10,10 +10,21 @@ import {
   PageHead,
   Panel,
 } from '@settee/console/internal/web'
-import { RecordTable, useAnswer, useServerNow, useMessages } from '@settee/console/internal/web'
+import {
+  RecordTable,
+  useAnswer,
+  usePages,
+  useServerNow,
+  useMessages,
+} from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
-import { settingsGroup, type ApplicationView, type InstanceRow } from '../src/api.ts'
+import {
+  instancePageSize,
+  settingsGroup,
+  type ApplicationView,
+  type InstanceRow,
+} from '../src/api.ts'
 import { config, labelOf, linkToApplication } from './api.ts'
 import { ForgetDialog } from './forget-dialog.tsx'
 import { History } from './history.tsx'
@@ -31,7 +42,6 @@ export function ApplicationPage({ fields }: PageProps): ReactNode {
     <>
       <BackLink to={linkTo('/config')}>{t('settings')}</BackLink>
       <PageHead title={labelOf(application, namespace)} />
-      {/* Changing the key discards the draft when the user navigates to another application. */}
       <Loaded
         key={linkToApplication(applicationKey)}
         query={useAnswer(config, 'show', applicationKey)}
@@ -56,6 +66,7 @@ export function ApplicationPage({ fields }: PageProps): ReactNode {
                   isPrimary
                   method="adopt"
                   request={applicationKey}
+                  version={view.version}
                   action={t('adopt')}
                   title={t('adopt')}
                 />
@@ -83,7 +94,10 @@ const tones = { applied: 'good', pending: 'waiting', refused: 'bad', ahead: 'bad
 function Instances({ view }: { readonly view: ApplicationView }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
-  const { instances, instanceCount: count } = view
+  const { application, namespace, instanceCount: count } = view
+  const { cursor: offset, pager } = usePages<number>()
+  const page = useAnswer(config, 'show', { application, namespace, offset }, true).data ?? view
+  const nextOffset = (offset ?? 0) + instancePageSize
   const columns: readonly Column<InstanceRow>[] = [
     {
       key: 'id',
@@ -106,7 +120,12 @@ function Instances({ view }: { readonly view: ApplicationView }): ReactNode {
       key: 'state',
       title: t('acknowledgement'),
       isObvious: true,
-      render: ({ state }) => <Label tone={tones[state]}>{t(`state.${state}`)}</Label>,
+      render: ({ state, isInRollout }) =>
+        state === 'applied' && view.isRollingOut && !isInRollout ? (
+          <Label tone="calm">{t('state.outside')}</Label>
+        ) : (
+          <Label tone={tones[state]}>{t(`state.${state}`)}</Label>
+        ),
     },
     { key: 'version', title: t('version'), render: ({ version }) => version || null },
     {
@@ -123,13 +142,8 @@ function Instances({ view }: { readonly view: ApplicationView }): ReactNode {
       render: ({ since }) => format.time(since, now),
     },
   ]
-  const shownCount = instances.length
   return (
-    <Panel
-      title={t('instances')}
-      aside={shownCount < count ? t('truncatedCount', { shown: shownCount, count }) : count}
-      className="config"
-    >
+    <Panel title={t('instances')} aside={count} className="config">
       {count === 0 ? (
         <div className="stack">
           <p className="quiet">{t('noInstances')}</p>
@@ -139,10 +153,11 @@ function Instances({ view }: { readonly view: ApplicationView }): ReactNode {
         <RecordTable
           label={t('instances')}
           columns={columns}
-          rows={instances}
+          rows={page.instances}
           rowKey={({ id }) => id}
         />
       )}
+      {pager(nextOffset < count ? nextOffset : undefined)}
     </Panel>
   )
 }

@@ -24,28 +24,31 @@ const messages = extendMessages(
   },
 )
 
-/** Renders nothing while the application runs. */
+/** Renders nothing while the application or a rollout runs. */
 export function ForgetDialog(props: {
   readonly view: ApplicationView
   readonly onDone?: () => void
 }): ReactNode {
   const { t } = useMessages(messages)
   const [force, setForce] = useState(false)
-  const { application, namespace, instanceCount, settings } = props.view
-  if (instanceCount > 0) return null
+  const { application, namespace, version, instanceCount, isRollingOut, settings } = props.view
+  if (instanceCount > 0 || isRollingOut) return null
+  const hasValues = settings.some(({ value }) => value !== null)
   return (
     <div>
       <PublishDialog
         method="forget"
         request={{ application, namespace }}
+        version={version}
         plan={{ force }}
+        isReady={force || !hasValues}
         action={t('forget')}
         title={t('forgetTitle', { application })}
         onOpen={() => setForce(false)}
         onDone={() => props.onDone?.()}
       >
         <p>{t('forgetEffect')}</p>
-        {settings.some(({ value }) => value !== null) ? (
+        {hasValues ? (
           <label style={{ display: 'flex' }}>
             <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
             {t('forgetValues')}

@@ -2,7 +2,7 @@
 import { Label, Loaded, Panel, RecordTable, useAnswer } from '@settee/console/internal/web'
 import { useServerNow, useMessages, type Column } from '@settee/console/internal/web'
 import { useState, type ReactNode } from 'react'
-import type { DocumentRow, VersionRow } from '../src/api.ts'
+import { isInternalGroup, type DocumentRow, type VersionRow } from '../src/api.ts'
 import { config } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { Difference, PublishDialog } from './publish-dialog.tsx'
@@ -18,11 +18,39 @@ const tones = {
 } as const
 
 export function History({ documentKey }: { readonly documentKey: DocumentKey }): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const query = useAnswer(config, 'history', documentKey)
+  const columns = useColumns(documentKey, query.data?.[0])
+  return (
+    <Panel title={t('history')} className="config config-history">
+      <Loaded query={query}>
+        {(rows) =>
+          rows.length === 0 ? (
+            <p className="quiet">{t('noHistory')}</p>
+          ) : (
+            <RecordTable
+              label={t('history')}
+              columns={columns}
+              rows={rows}
+              rowKey={({ version }) => String(version)}
+            />
+          )
+        }
+      </Loaded>
+    </Panel>
+  )
+}
+
+function useColumns(
+  documentKey: DocumentKey,
+  newest: VersionRow | undefined,
+): readonly Column<VersionRow>[] {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
   // Only one version is expanded at a time, because each expanded version subscribes to a topic of
   // the event stream.
   const [expandedVersion, setExpandedVersion] = useState<number>()
+  const canRevert = newest?.state !== 'rollingOut'
   const columns: readonly Column<VersionRow>[] = [
     { key: 'version', title: t('version'), render: ({ version }) => <strong>{version}</strong> },
     {
@@ -60,9 +88,10 @@ export function History({ documentKey }: { readonly documentKey: DocumentKey }):
       isObvious: true,
       align: 'end',
       render: ({ version, state }) =>
-        state === 'former' ? (
+        state === 'former' && canRevert ? (
           <PublishDialog
             method="revert"
+            version={newest!.version}
             request={{ ...documentKey, to: version }}
             action={t('revertTo', { version })}
             title={t('revertTitle', { version, name: documentKey.dataId })}
@@ -70,24 +99,7 @@ export function History({ documentKey }: { readonly documentKey: DocumentKey }):
         ) : null,
     },
   ]
-  return (
-    <Panel title={t('history')} className="config config-history">
-      <Loaded query={useAnswer(config, 'history', documentKey)}>
-        {(rows) =>
-          rows.length === 0 ? (
-            <p className="quiet">{t('noHistory')}</p>
-          ) : (
-            <RecordTable
-              label={t('history')}
-              columns={columns}
-              rows={rows}
-              rowKey={({ version }) => String(version)}
-            />
-          )
-        }
-      </Loaded>
-    </Panel>
-  )
+  return columns.filter(({ key }) => key !== 'back' || !isInternalGroup(documentKey.group))
 }
 
 function VersionChanges({

@@ -13,17 +13,18 @@ import {
 import { SearchField, useAnswer, useServerNow, useMessages } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
-import { settingsGroup, type ApplicationRow, type DocumentRow } from '../src/api.ts'
+import {
+  isInternalGroup,
+  settingsGroup,
+  type ApplicationRow,
+  type DocumentRow,
+} from '../src/api.ts'
 import { config, documentPage, linkToApplication } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { ApplicationStatus } from './settings-card.tsx'
 
-/**
- * The maximum number of documents in the store. The page loads all documents, and each list shows
- * at most `maxRows` of them.
- */
+/** The maximum number of documents in the store. The page loads all of them. */
 const maxDocuments = 10_000
-const maxRows = 200
 
 export function ListPage({ fields }: PageProps): ReactNode {
   const { text = '' } = fields
@@ -108,9 +109,14 @@ function List<Row extends ApplicationRow | DocumentRow>(props: {
       title: t('name'),
       place: 'lead',
       render: (row) => (
-        <a className="row-link" href={linkOf(row)}>
-          <UserText text={nameOf(row)} />
-        </a>
+        <>
+          <a className="row-link" href={linkOf(row)}>
+            <UserText text={nameOf(row)} />
+          </a>{' '}
+          {'group' in row && isInternalGroup(row.group) && (
+            <span className="quiet">{t('readOnlyMark')}</span>
+          )}
+        </>
       ),
     },
     { key: 'namespace', title: t('namespace'), render: (row) => row.namespace },
@@ -118,19 +124,11 @@ function List<Row extends ApplicationRow | DocumentRow>(props: {
     { key: 'last', align: 'end', ...props.lastColumn },
   ]
   return (
-    <Panel
-      title={title}
-      aside={count > maxRows ? t('truncatedCount', { shown: maxRows, count }) : count}
-    >
+    <Panel title={title} aside={count}>
       {count === 0 ? (
         <p className="quiet">{t('none')}</p>
       ) : (
-        <RecordTable
-          label={title}
-          columns={columns}
-          rows={rows.slice(0, maxRows)}
-          rowKey={linkOf}
-        />
+        <RecordTable label={title} columns={columns} rows={rows} rowKey={linkOf} />
       )}
     </Panel>
   )

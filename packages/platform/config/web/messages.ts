@@ -12,6 +12,12 @@ export const configMessages = defineMessages(
     refusedBy: '{refusedCount} refused',
     rollingOut: 'Rolling out',
     notRunning: 'Not running',
+    'incident.takenBack':
+      'Version {version} of “{application}” was rolled back automatically: {reason}; publish a corrected version, or choose “Acknowledge”',
+    'incident.unproven':
+      'Version {version} of “{application}” has not passed the health gate: {reason}; wait, or choose “Roll back”, “Next step” or “Publish to all”',
+    'incident.stateLost':
+      'Instances of “{application}” have settings that the control plane has lost; choose “Recover from instances”',
   },
   {
     nav: '配置',
@@ -19,13 +25,13 @@ export const configMessages = defineMessages(
     refusedBy: '{refusedCount} 个拒绝',
     rollingOut: '灰度中',
     notRunning: '未运行',
+    'incident.takenBack':
+      '{application} 的版本 {version} 已自动回滚：{reason}；请发布修正后的版本，或点击“确认知悉”',
+    'incident.unproven':
+      '{application} 的版本 {version} 尚未通过健康检查：{reason}；请等待、回滚或推进灰度',
+    'incident.stateLost': '控制面丢失了 {application} 的配置，实例仍保留着；请点击“从实例恢复”',
   },
   {
-    'incident.takenBack':
-      '{application} 的版本 {version} 已自动回滚：{reason}；请发布修正后的版本，或确认知悉',
-    'incident.unproven':
-      '{application} 的版本 {version} 尚未通过健康检查：{reason}；请等待、中止或推进灰度',
-    'incident.stateLost': '控制面丢失了 {application} 的配置，实例仍保留着；请从实例恢复，或覆盖',
     'incident.refused': '{application} 的配置被拒绝：{reason}；请修正或回滚',
     'timeline.released': '{by} 发布了版本 {version}',
     'timeline.rollingOut': '{by} 的版本 {version} 正在灰度',
@@ -36,7 +42,7 @@ export const configMessages = defineMessages(
     'change.replace': '覆盖 {application} 的配置',
     'change.rollout': '灰度发布 {application} 的配置',
     'change.advance': '推进 {application} 的灰度',
-    'change.abort': '回滚 {application} 的灰度',
+    'change.abort': '回滚 {application} 的灰度，或确认其自动回滚',
     'change.adopt': '从实例恢复 {application} 的配置',
     'change.forget': '移除应用 {application}',
     'change.revert': '将 {dataId} 回滚到版本 {to}',

@@ -1,6 +1,6 @@
 /**
  * The dialog that publishes every change from the console. A dry run validates the change and shows
- * the difference. Publishing fails if another version was published after the dry run.
+ * the difference.
  */
 import {
   change,
@@ -22,6 +22,8 @@ type DryRunResult = Release | Error | undefined
 export function PublishDialog(
   props: Omit<ComponentProps<typeof ReasonDialog>, 'api' | 'request' | 'children'> & {
     readonly request: Fields & { readonly namespace: string }
+    /** The current version. The difference is computed again when it changes. */
+    readonly version: number
     /**
      * The options that the user fills in within the dialog, such as those of a rollout. They do not
      * affect the previewed changes, so they are not part of the dry run.
@@ -31,27 +33,28 @@ export function PublishDialog(
   },
 ): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { method, request, plan } = props
+  const { method, request, plan, version, isReady = true } = props
   const [result, setResult] = useState<DryRunResult>()
-  const preview = result instanceof Error ? undefined : result
   return (
     <ReasonDialog
       {...props}
       api={config}
-      request={{ ...request, ...plan, ifVersion: preview?.version }}
-      isReady={preview !== undefined}
+      request={{ ...request, ...plan }}
+      isReady={isReady && result !== undefined && !(result instanceof Error)}
     >
       <Facts facts={[[t('namespace'), request.namespace]]} />
-      <DryRun method={method} request={request} result={result} onResult={setResult} />
+      <DryRun
+        key={version}
+        method={method}
+        request={request}
+        result={result}
+        onResult={setResult}
+      />
       {props.children}
     </ReasonDialog>
   )
 }
 
-/**
- * Runs once each time the dialog opens, so that the difference does not change while the user reads
- * it.
- */
 function DryRun(props: {
   readonly method: string
   readonly request: Fields

@@ -3,6 +3,7 @@
  * its errors.
  */
 import { Choice, useMessages } from '@settee/console/internal/web'
+import { durationMsOf, durationUnits, formatScaled } from '@settee/kit/internal/units'
 import { Input } from 'antd'
 import { useState, type ComponentProps, type ReactNode } from 'react'
 import { planDefaults } from '../src/api.ts'
@@ -10,6 +11,13 @@ import { pageMessages } from './page-messages.ts'
 import { PublishDialog } from './publish-dialog.tsx'
 
 type Field = keyof typeof planDefaults
+
+const defaultTexts = {
+  ...Object.fromEntries(
+    Object.entries(planDefaults).map(([field, value]) => [field, String(value)]),
+  ),
+  holdMs: formatScaled(planDefaults.holdMs, durationUnits),
+} as Readonly<Record<Field, string>>
 
 const choices = { shareOf: ['instances', 'users'], manual: ['false', 'true'] } as const
 const basicFields = ['steps', 'shareOf', 'holdMs', 'manual'] as const
@@ -26,10 +34,13 @@ export function RolloutDialog(
   props: Omit<ComponentProps<typeof PublishDialog>, 'method' | 'action'>,
 ): ReactNode {
   const { t } = useMessages(pageMessages)
-  const [plan, setPlan] = useState<Readonly<Record<Field, string | number | boolean>>>(planDefaults)
+  const [texts, setTexts] = useState(defaultTexts)
+  const plan = Object.fromEntries(
+    Object.entries(texts).map(([field, text]) => [field, parseField(field as Field, text.trim())]),
+  )
   function renderField(field: Field): ReactNode {
-    const fieldProps = { label: t(`plan.${field}`), value: String(plan[field]) }
-    const setField = (text: string): void => setPlan({ ...plan, [field]: parseField(field, text) })
+    const fieldProps = { label: t(`plan.${field}`), value: texts[field] }
+    const setField = (text: string): void => setTexts({ ...texts, [field]: text })
     return (
       <label key={field}>
         {fieldProps.label}
@@ -46,7 +57,14 @@ export function RolloutDialog(
     )
   }
   return (
-    <PublishDialog {...props} isPrimary method="rollout" action={t('rollOut')} plan={plan}>
+    <PublishDialog
+      {...props}
+      isPrimary
+      method="rollout"
+      action={t('rollOut')}
+      plan={plan}
+      onOpen={() => setTexts(defaultTexts)}
+    >
       <div className="config-plan">{basicFields.map(renderField)}</div>
       <details>
         <summary>{t('advancedOptions')}</summary>
@@ -62,5 +80,11 @@ export function RolloutDialog(
  */
 function parseField(field: Field, text: string): string | number | boolean {
   if (field === 'manual') return text === 'true'
+  if (field === 'steps')
+    return text
+      .split(/[\s,，%]+/)
+      .filter(Boolean)
+      .join(',')
+  if (field === 'holdMs') return durationMsOf(text) ?? text
   return typeof planDefaults[field] === 'number' && /^\d+$/.test(text) ? Number(text) : text
 }

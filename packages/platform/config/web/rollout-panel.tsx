@@ -16,23 +16,28 @@ import { pageMessages } from './page-messages.ts'
 import { Difference } from './publish-dialog.tsx'
 
 const tones = { running: 'active', released: 'good', takenBack: 'bad', aborted: 'calm' } as const
-const actions = {
-  running: ['abort', 'advance', 'finish'],
-  takenBack: ['acknowledge'],
-  released: [],
-  aborted: [],
-} as const
+
+function actionsOf({
+  state,
+  step,
+  steps,
+  isAcknowledged,
+}: RolloutView): readonly ('abort' | 'advance' | 'finish' | 'acknowledge')[] {
+  if (state !== 'running') return state === 'takenBack' && !isAcknowledged ? ['acknowledge'] : []
+  return step + 1 < steps.length ? ['abort', 'advance', 'finish'] : ['abort', 'finish']
+}
 
 export function RolloutPanel(props: {
   readonly applicationKey: Readonly<Record<'application' | 'namespace', string>>
   readonly rollout: RolloutView
 }): ReactNode {
-  const { t, format } = useMessages(pageMessages)
+  const { t } = useMessages(pageMessages)
   const translateMessage = useModuleMessage()
-  const now = useServerNow()
   const { rollout } = props
   const { version, state, steps, reason } = rollout
   const step = state === 'released' ? steps.length : rollout.step
+  const stepNames = [...steps.map((percent) => `${percent} %`), t('publishedToAll')]
+  const hintValues = { from: stepNames[step]!, to: stepNames[step + 1] ?? '' }
   return (
     <Panel
       title={t('rollout', { version })}
@@ -41,7 +46,7 @@ export function RolloutPanel(props: {
     >
       <div className="stack">
         <ol className="config-steps">
-          {[...steps.map((percent) => `${percent} %`), t('publishedToAll')].map((name, index) => (
+          {stepNames.map((name, index) => (
             <li
               key={name}
               aria-current={index === step && 'step'}
@@ -54,17 +59,7 @@ export function RolloutPanel(props: {
         {reason === '' ? null : (
           <strong>{capitalize(translateMessage({ ...config, message: reason }))}</strong>
         )}
-        <Facts
-          facts={[
-            [t('since'), format.time(rollout.since, now)],
-            [t('stepDuration'), format.duration(rollout.holdMs)],
-            [t('plan.shareOf'), t(`plan.${rollout.shareOf}`)],
-            [t('plan.manual'), t(`plan.${rollout.manual}`)],
-            [t('plan.atAddresses'), rollout.atAddresses || null],
-            [t('plan.withLabels'), rollout.withLabels || null],
-            [t('plan.inZone'), rollout.inZone || null],
-          ]}
-        />
+        <RolloutFacts rollout={rollout} />
         <div className="config-pair">
           <div>
             <Difference changes={rollout.changes} />
@@ -72,7 +67,7 @@ export function RolloutPanel(props: {
           <HealthGateTable rollout={rollout} />
         </div>
         <div className="pager">
-          {actions[state].map((action) => (
+          {actionsOf(rollout).map((action) => (
             <ReasonDialog
               // Changing the React key closes the dialog when the step changes, so that the
               // operator does not skip a step by accident.
@@ -81,18 +76,36 @@ export function RolloutPanel(props: {
               method={action === 'abort' || action === 'acknowledge' ? 'abort' : 'advance'}
               request={{
                 ...props.applicationKey,
-                ofVersion: version,
                 ...(action === 'finish' && { all: true }),
               }}
               action={t(action)}
               title={labelOf(t('rollout', { version }), props.applicationKey.namespace)}
             >
-              <p>{t(`${action}Hint`)}</p>
+              <p>{t(`${action}Hint`, hintValues)}</p>
             </ReasonDialog>
           ))}
         </div>
       </div>
     </Panel>
+  )
+}
+
+function RolloutFacts({ rollout }: { readonly rollout: RolloutView }): ReactNode {
+  const { t, format } = useMessages(pageMessages)
+  const now = useServerNow()
+  return (
+    <Facts
+      facts={[
+        [t('since'), format.time(rollout.since, now)],
+        [t('acknowledgement'), rollout.isAcknowledged ? t('acknowledged') : null],
+        [t('stepDuration'), format.duration(rollout.holdMs)],
+        [t('plan.shareOf'), t(`plan.${rollout.shareOf}`)],
+        [t('plan.manual'), t(`plan.${rollout.manual}`)],
+        [t('plan.atAddresses'), rollout.atAddresses || null],
+        [t('plan.withLabels'), rollout.withLabels || null],
+        [t('plan.inZone'), rollout.inZone || null],
+      ]}
+    />
   )
 }
 

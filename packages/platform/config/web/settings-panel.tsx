@@ -4,7 +4,7 @@
 import { Choice, Panel, RecordTable, useMessages, type Column } from '@settee/console/internal/web'
 import { Button, Input } from 'antd'
 import type { ReactNode } from 'react'
-import type { ApplicationView, SettingRow } from '../src/api.ts'
+import { settingsGroup, type ApplicationView, type SettingRow } from '../src/api.ts'
 import { DraftBar, useDraft, type Draft } from './draft.tsx'
 import { prettyPrint } from './excerpt.ts'
 import { pageMessages } from './page-messages.ts'
@@ -17,10 +17,11 @@ const maxLines = 12
 
 export function SettingsPanel({ view }: { readonly view: ApplicationView }): ReactNode {
   const { t } = useMessages(settingMessages)
-  const { application, namespace, isRollingOut } = view
-  const draft = useDraft(view.version)
-  const request = { application, namespace, values: draft.values, ifVersion: draft.ifVersion }
-  const dialogProps = { request, isDisabled: isRollingOut, onDone: draft.discard }
+  const { application, namespace, version, isRollingOut } = view
+  const draft = useDraft({ namespace, group: settingsGroup, dataId: application }, version)
+  const request = { application, namespace, values: draft.values }
+  const isDisabled = isRollingOut || draft.isOutdated
+  const dialogProps = { request, version, isDisabled, onDone: draft.discard }
   const columns: readonly Column<SettingRow>[] = [
     {
       key: 'key',
@@ -66,7 +67,11 @@ export function SettingsPanel({ view }: { readonly view: ApplicationView }): Rea
           action={t('publish')}
           title={t('publishTitle', { application })}
         />
-        <RolloutDialog {...dialogProps} title={t('rollOutTitle', { application })} />
+        <RolloutDialog
+          {...dialogProps}
+          isDisabled={isDisabled || view.instanceCount === 0}
+          title={t('rollOutTitle', { application })}
+        />
       </DraftBar>
     </Panel>
   )

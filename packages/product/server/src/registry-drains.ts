@@ -14,6 +14,7 @@ export const registry: Module = createRegistryModule((ctx, dataId) => {
   return {
     repairAdvice: `restore an earlier version with settee config revert ${key.dataId} VERSION --group ${key.group}`,
     read: () => documents.read(key),
+    onUnreadable: (version) => documents.reportUnreadable(key, version),
     // The change log already has an entry for the action, so the write does not get a second one.
     write: async (content, ifVersion, { by, why }) =>
       documents.writeUnlogged(key, content, { by, why, ifVersion }),

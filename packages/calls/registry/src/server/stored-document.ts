@@ -15,6 +15,8 @@ export interface DocumentStore {
   read(): { readonly content: string; readonly version: number } | undefined
   /** Resolves when the content is durable. Rejects unless `ifVersion` is the current version. */
   write(content: string, ifVersion: number, call: ApiCall): Promise<unknown>
+  /** Called when a version cannot be decoded. @internal */
+  onUnreadable?(version: number): void
 }
 
 export interface DocumentFormat<Value> {
@@ -71,6 +73,7 @@ export class StoredDocument<Value extends object> {
       this.#problem = undefined
     } catch (error) {
       this.#problem = { text: messageOf(error), since: this.#clock.now() }
+      this.#store!.onUnreadable?.(this.#storedVersion)
     }
     this.#onChange()
   }

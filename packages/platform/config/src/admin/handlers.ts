@@ -1,17 +1,24 @@
 /** The handlers of the admin API. */
-import { bootError, type ApiHandlers } from '@settee/boot/internal'
+import { bootError, type ApiCall, type ApiHandlers } from '@settee/boot/internal'
 import { nearestOf } from '@settee/kit/internal'
-import type { configApi } from '../api.ts'
+import { isInternalGroup, type configApi } from '../api.ts'
 import { idOf, versionOf, type Document, type DocumentKey } from '../core/store.ts'
 import { configError, refused } from '../errors.ts'
 import { keyOf } from '../server/instance-tracker.ts'
 import { forget, isForgotten } from './forget.ts'
 import { describeApplication, describeDocument, describeRollout } from './read-model.ts'
 import { listVersions, summarize } from './read-model.ts'
-import { findInstancesAhead, publish, commitVersion, setValues } from '../server/publish.ts'
+import {
+  findInstancesAhead,
+  publish,
+  commitVersion,
+  setValues,
+  type PublishOptions,
+} from '../server/publish.ts'
 import type { Components } from '../server/components.ts'
-import { internalGroupError, isInternalGroup } from '../server/rights.ts'
+import { internalGroupError } from '../server/rights.ts'
 import { contentOf, declarationOf, diffContent, isSettings, showContent } from '../server/values.ts'
+import { describeRolloutEnd } from '../server/change-log.ts'
 import { configCatalog } from '../message-catalog.ts'
 
 type Handlers = ApiHandlers<typeof configApi.methods>
@@ -40,7 +47,8 @@ function serveSettings(components: Components) {
         .filter((document) => isSettings(document) && !isForgotten(components, document))
         .toSorted((a, b) => (idOf(a.key) < idOf(b.key) ? -1 : 1))
         .map((document) => summarize(components, document)),
-    show: (request) => describeApplication(components, requireDocument(components, keyOf(request))),
+    show: (request) =>
+      describeApplication(components, requireDocument(components, keyOf(request)), request.offset),
     set: (request, call) => setValues(components, documentToChange(request), request, call),
     unset(request, call) {
       const values = Object.fromEntries(request.keys.map((key) => [key, null]))
@@ -110,29 +118,38 @@ function serveRollouts(components: Components) {
     async advance(request, { describe }) {
       const document = requireDocument(components, keyOf(request))
       const rollout = rolloutOf(document, request.ofVersion)
-      const view = describeRollout(
-        components,
-        await rollouts.advance(document, rollout, request.all),
-      )
-      describe({
-        message: `advanced the rollout of version ${view.version} of "${request.application}"`,
-        before: `${view.steps[rollout.step]} %`,
-        after: view.state === 'released' ? 'all' : `${view.steps[view.step]} %`,
-      })
+      const updatedDocument = await rollouts.advance(document, rollout, request.all)
+      const view = describeRollout(components, updatedDocument)
+      if (view.state === 'released') describeEnd(updatedDocument, describe)
+      else {
+        describe({
+          message: `advanced the rollout of version ${view.version} of "${request.application}"`,
+          before: `${view.steps[rollout.step]} %`,
+          after: `${view.steps[view.step]} %`,
+        })
+      }
       return view
     },
     async abort(request, { by, describe }) {
       const document = requireDocument(components, keyOf(request))
-      const { version, reason } = rolloutOf(document, request.ofVersion)
-      const updatedDocument = await rollouts.end(
-        document,
-        'aborted',
-        reason || configCatalog.format('config.aborted', { by }),
-      )
-      describe({ message: `aborted the rollout of version ${version} of "${request.application}"` })
+      const { version, state } = rolloutOf(document, request.ofVersion)
+      if (state === 'takenBack') {
+        describe({
+          message: `acknowledged the automatic rollback of version ${version} of "${request.application}"`,
+        })
+        return describeRollout(components, await rollouts.acknowledge(document))
+      }
+      const reason = configCatalog.format('config.aborted', { by })
+      const updatedDocument = await rollouts.end(document, 'aborted', reason)
+      describeEnd(updatedDocument, describe)
       return describeRollout(components, updatedDocument)
     },
   } satisfies Partial<Handlers>
+}
+
+function describeEnd(document: Document, describe: ApiCall['describe']): void {
+  const { undo, ...difference } = describeRolloutEnd(document)
+  describe({ ...difference, ...(undo && { undo }) })
 }
 
 function serveDocuments(components: Components) {
@@ -146,15 +163,18 @@ function serveDocuments(components: Components) {
     },
     revert(request, call) {
       const document = requireDocument(components, request)
-      const options = { ...request, type: versionOf(document, request.to)?.type }
+      if (components.unreadableVersions.get(idOf(request)) !== document.version)
+        refuseInternalGroup(request)
+      const type = versionOf(document, request.to)?.type
+      const options = { ...withVersion(request, document), type }
       return commitVersion(components, document, contentAt(document, request.to), options, call)
     },
-    documents: ({ limit }) =>
+    documents: ({ limit, offset }) =>
       [...store.documents.values()]
         .filter((one) => contentOf(one) !== null)
         .map((one) => describeDocument(one, versionOf(one)!))
         .toSorted((a, b) => b.at - a.at)
-        .slice(0, limit),
+        .slice(offset, offset + limit),
     document(request) {
       const document = requireDocument(components, request)
       const { atVersion = document.version } = request
@@ -165,16 +185,25 @@ function serveDocuments(components: Components) {
     },
     publish(request, call) {
       refuseInternalGroup(request)
-      return publish(components, store.get(request), request, call)
+      const document = store.get(request)
+      return publish(components, document, withVersion(request, document), call)
     },
     remove(request, call) {
       refuseInternalGroup(request)
-      return commitVersion(components, requireDocument(components, request), null, request, call)
+      const document = requireDocument(components, request)
+      return commitVersion(components, document, null, withVersion(request, document), call)
     },
   } satisfies Partial<Handlers>
 }
 
-/** `revert` remains as the repair of such a document, because it brings no new content. */
+/** Keeps a change from replacing a version that a Nacos client is just publishing. */
+function withVersion<Request extends PublishOptions>(
+  request: Request,
+  { version }: Document,
+): Request {
+  return { ...request, ifVersion: request.ifVersion ?? version }
+}
+
 function refuseInternalGroup({ group }: DocumentKey): void {
   if (isInternalGroup(group)) throw refused(internalGroupError(group).message)
 }

@@ -1,11 +1,16 @@
 /** Builds the views, incidents and timeline events of documents, instances and rollouts. */
 import type { Incident, TimelineEvent } from '@settee/boot/internal'
 import type { ApplicationRow, ApplicationView, DocumentRow, InstanceRow } from '../api.ts'
-import type { Release, RolloutView, VersionRow } from '../api.ts'
-import { isInRollout } from '../core/rollout.ts'
+import { instancePageSize, type Release, type RolloutView, type VersionRow } from '../api.ts'
+import { isAcknowledged, isInRollout } from '../core/rollout.ts'
 import { noTraffic } from '../core/traffic.ts'
 import { versionOf, type Document, type Version } from '../core/store.ts'
-import { describeRefusal, stateOf, type InstanceTracker } from '../server/instance-tracker.ts'
+import {
+  describeRefusal,
+  stateOf,
+  type InstanceTracker,
+  type Session,
+} from '../server/instance-tracker.ts'
 import type { Components } from '../server/components.ts'
 import {
   contentOf,
@@ -16,7 +21,6 @@ import {
   showValue,
 } from '../server/values.ts'
 
-const maxListedInstances = 200
 const maxListedRefusals = 10
 
 export function acknowledgementsOf(
@@ -25,9 +29,12 @@ export function acknowledgementsOf(
 ): Omit<Release, 'version' | 'changes'> {
   const sessions = tracker.sessionsOf(document.key)
   const { applied = [], refused = [] } = Object.groupBy(sessions, (one) => stateOf(document, one))
+  const { rollout } = document
+  const hasNewestVersion = ({ instance }: Session): boolean =>
+    rollout?.state !== 'running' || isInRollout(rollout, instance)
   return {
     instanceCount: sessions.length,
-    appliedCount: applied.length,
+    appliedCount: applied.filter(hasNewestVersion).length,
     refusedCount: refused.length,
     refusals: refused.slice(0, maxListedRefusals).map((one) => describeRefusal(one, one.refusal)),
   }
@@ -40,7 +47,11 @@ export function summarize({ tracker }: Components, document: Document): Applicat
   return { application: key.dataId, namespace: key.namespace, version, ...counts, isRollingOut }
 }
 
-export function describeApplication(components: Components, document: Document): ApplicationView {
+export function describeApplication(
+  components: Components,
+  document: Document,
+  offset: number,
+): ApplicationView {
   const values = parseValues(contentOf(document))
   const undeclaredSetting = { default: '', type: '', summary: '', schema: null }
   const instances = components.tracker.sessionsOf(document.key).map((session): InstanceRow => {
@@ -61,7 +72,7 @@ export function describeApplication(components: Components, document: Document):
       })),
     instances: instances
       .toSorted((a, b) => Number(a.state === 'applied') - Number(b.state === 'applied'))
-      .slice(0, maxListedInstances),
+      .slice(offset, offset + instancePageSize),
     rollout: document.rollout === undefined ? null : describeRollout(components, document),
   }
 }
@@ -72,9 +83,11 @@ export function describeRollout({ rollouts }: Components, document: Document): R
   const { minCalls: _calls, maxErrorRise: _errors, maxLatencyRise: _latency, ...visiblePlan } = plan
   const { base, content } = versionOf(document, version)!
   const monitor = rollouts.monitorOf(document)
+  const wasAcknowledged = isAcknowledged(document.rollout!)
   return {
     version,
-    state,
+    state: wasAcknowledged ? 'takenBack' : state,
+    isAcknowledged: wasAcknowledged,
     reason: state === 'running' ? (monitor?.verdict.reason ?? '') : reason,
     step,
     since,

@@ -29,8 +29,13 @@ export function renderApplications(applications: ApiResponse<'applications'>): s
   })
 }
 
-export function renderApplication(response: ApiResponse<'show'>): string {
+export function renderApplication(
+  response: ApiResponse<'show'>,
+  request?: { offset?: number },
+): string {
   const { application, namespace, version, settings, instances, rollout } = response
+  const outsideNote = response.isRollingOut ? ' (previous version)' : ''
+  const nextOffset = (request?.offset ?? 0) + instances.length
   return paragraphs(
     renderFields({ application, namespace, version }),
     section('Settings', renderSettings(settings)),
@@ -42,13 +47,14 @@ export function renderApplication(response: ApiResponse<'show'>): string {
           address: (one) => one.ip,
           zone: (one) => one.zone,
           version: (one) => one.version,
-          state: (one) => one.state + (one.isInRollout ? ' (in rollout)' : ''),
+          state: (one) => one.state + (one.isInRollout ? ' (in rollout)' : outsideNote),
           since: (one) => formatInstant(one.since),
         },
         empty: '  none',
         note: (one) => one.refusal,
       }),
     ),
+    nextOffset < response.instanceCount && `For more instances, add --offset ${nextOffset}.`,
     rollout !== null && section('Rollout', renderRollout(rollout)),
   )
 }
@@ -114,7 +120,7 @@ export function renderRollout(rollout: Rollout): string {
   const { version, state, reason, steps, step, shareOf } = rollout
   const fields = renderFields({
     version,
-    state: rolloutLabels[state],
+    state: rolloutLabels[state] + (rollout.isAcknowledged ? ' (acknowledged)' : ''),
     reason,
     steps: `${steps.map((percent, index) => (index === step ? `[${percent} %]` : `${percent} %`)).join(', ')} of ${shareOf}`,
     since: formatInstant(rollout.since),

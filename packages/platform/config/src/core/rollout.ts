@@ -53,6 +53,11 @@ export interface Rollout {
   readonly before: Traffic
 }
 
+/** Whether the health gate has rolled the version back, and an operator has acknowledged that. */
+export function isAcknowledged({ state, reason }: Rollout): boolean {
+  return state === 'aborted' && configCatalog.identify(reason)?.code !== 'config.aborted'
+}
+
 /** The id under which a rollout knows an instance. A successor has that of its predecessor. */
 export function memberIdOf({ id, lineageId }: Instance): string {
   return lineageId ?? id

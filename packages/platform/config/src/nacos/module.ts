@@ -12,7 +12,8 @@ import { settingsGroup } from '../api.ts'
 import { idOf } from '../core/store.ts'
 import { refused } from '../errors.ts'
 import { documentsOf, type DocumentKey } from '../module.ts'
-import { internalGroupError, isInternalGroup, isOwnProfile, ownerOf } from '../server/rights.ts'
+import { isInternalGroup } from '../api.ts'
+import { internalGroupError, isOwnProfile, ownerOf } from '../server/rights.ts'
 
 const schema = {
   enabled: {

@@ -2,9 +2,10 @@
  * Builds change log entries, which are short and contain no secrets. The history has the full
  * content.
  */
+import type { Change, Difference } from '@settee/boot/internal'
 import type { Changed } from '../api.ts'
-import type { DocumentKey } from '../core/store.ts'
-import type { Values } from './values.ts'
+import type { Document, DocumentKey } from '../core/store.ts'
+import { contentOf, diffContent, type Values } from './values.ts'
 
 const maxLength = 1000
 
@@ -14,8 +15,33 @@ export function describeChanges(changes: readonly Changed[]): { before: string; 
   return { before: formatSide('before'), after: formatSide('after') }
 }
 
-export function buildUndo(key: DocumentKey, to: number, ifVersion: number) {
-  return { method: 'revert', request: { ...key, to, ifVersion } }
+type Undo = NonNullable<Difference['undo']>
+
+/**
+ * The reverts have their own `ifMatch`, because the health gate and other protocols write their
+ * entries directly, and because the state may change while a request waits for the instances.
+ */
+export function buildRevert(key: DocumentKey, to: number, version: number): Undo {
+  const ifMatch = { version, canRevert: true }
+  return { method: 'revert', request: { ...key, to, ifVersion: version, ifMatch } }
+}
+
+export function buildAbort({ dataId: application, namespace }: DocumentKey, version: number): Undo {
+  const ifMatch = { version, state: 'running' }
+  return { method: 'abort', request: { application, namespace, ofVersion: version, ifMatch } }
+}
+
+/** Describes how the rollout of a document has just ended: published to all, or rolled back. */
+export function describeRolloutEnd(
+  document: Document,
+): Pick<Change, 'message' | 'before' | 'after' | 'undo'> {
+  const { version, base, isTakenBack } = document.versions.at(-1)!
+  const [from, to] = isTakenBack ? [version, base] : [base, version]
+  return {
+    message: `${isTakenBack ? 'rolled back' : 'published'} version ${version} of "${document.key.dataId}"`,
+    ...describeChanges(diffContent(document, contentOf(document, from), contentOf(document, to))),
+    undo: isTakenBack ? null : buildRevert(document.key, base, version),
+  }
 }
 
 /**

@@ -18,5 +18,7 @@ export function createComponents(ctx: AppContext, key: Secret) {
   })
   const tracker: InstanceTracker = new InstanceTracker(ctx, store, vault, metrics)
   const rollouts = new Rollouts(ctx, store, tracker, metrics)
-  return { ctx, vault, store, metrics, tracker, rollouts } as const
+  /** The versions of Settee's own documents that their modules cannot read, by document id. */
+  const unreadableVersions = new Map<string, number>()
+  return { ctx, vault, store, metrics, tracker, rollouts, unreadableVersions } as const
 }

@@ -1,7 +1,7 @@
 /** Access to the documents for other protocols, such as Nacos. */
 import type { Difference } from '@settee/boot/internal'
 import type { Release } from '../api.ts'
-import { versionOf, type Document, type DocumentKey, type Version } from '../core/store.ts'
+import { idOf, versionOf, type Document, type DocumentKey, type Version } from '../core/store.ts'
 import { refused } from '../errors.ts'
 import type { OwnDocuments } from './own-documents.ts'
 import { publish } from './publish.ts'
@@ -38,6 +38,11 @@ export interface Documents {
     content: string,
     options: { by: string; why: string; ifVersion?: number | undefined },
   ): Promise<Release>
+  /**
+   * Reports that a module cannot read this version of its own document. Only then may an operator
+   * revert the document.
+   */
+  reportUnreadable(key: DocumentKey, version: number): void
   /**
    * Calls `listener` for each document that may have changed.
    * @returns a function that unsubscribes.
@@ -90,6 +95,7 @@ export function createDocuments(components: Components): Documents {
       const request = { content, type: 'json', ifVersion }
       return publish(components, store.get(key), request, { by, why, describe() {} })
     },
+    reportUnreadable: (key, version) => void components.unreadableVersions.set(idOf(key), version),
     onChange(listener) {
       const notify = ({ key }: Document): void => listener(key)
       store.listeners.add(notify)

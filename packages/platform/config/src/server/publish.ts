@@ -4,13 +4,13 @@
  *     content ─► limits, compare-and-set ─► validation ─► journal ─► instances ─► acknowledgements
  */
 import type { ApiCall } from '@settee/boot/internal'
-import { hidden, type Changed, type Release } from '../api.ts'
+import { hidden, isInternalGroup, type Changed, type Release } from '../api.ts'
 import { memberIdOf, type Plan } from '../core/rollout.ts'
 import { versionOf, type Document, type PublishCommand } from '../core/store.ts'
 import { configError, refused } from '../errors.ts'
 import { describeRefusal, stateOf, type Session } from './instance-tracker.ts'
 import { acknowledgementsOf, describeLostState } from '../admin/read-model.ts'
-import { describeChanges, buildUndo } from './change-log.ts'
+import { buildAbort, buildRevert, describeChanges } from './change-log.ts'
 import type { Components } from './components.ts'
 import { checkDeclared, contentOf, declarationOf, diffContent, formatValues } from './values.ts'
 import { isSecret, isSettings, mapValues, parseValues, refuseUndeclared } from './values.ts'
@@ -119,8 +119,8 @@ export async function commitVersion(
     ...collectWarnings(components, document, changes),
   })
   const hasTypeChanged = command.type !== (versionOf(document)?.type ?? command.type)
-  const hasChanged =
-    changes.length > 0 || hasTypeChanged || findInstancesAhead(components, document).length > 0
+  const wasLost = findInstancesAhead(components, document).length > 0
+  const hasChanged = changes.length > 0 || hasTypeChanged || wasLost
   if (hasChanged || options.dryRun !== true) store.preview(command)
   if (!hasChanged) {
     call.describe({ message: `left "${key.dataId}" unchanged` })
@@ -134,16 +134,25 @@ export async function commitVersion(
   components.metrics.releases.add()
   await tracker.waitForResponses(key, acknowledgeTimeoutMs)
   if (rollout === undefined) await rollBackIfRefused(components, document, buildRelease(version))
-  const abortAction = {
-    method: 'abort',
-    request: { application: key.dataId, namespace: key.namespace, ofVersion: version },
-  }
+  // The control plane does not have the lost settings, and the base of a repair is unreadable.
+  const canRevert = !wasLost && !isInternalGroup(key.group)
   call.describe({
-    message: `${rollout ? 'began to roll out' : 'published'} version ${version} of "${key.dataId}"`,
+    message: describeVersion(command, version, rollout !== undefined),
     ...describeChanges(changes),
-    undo: rollout ? abortAction : buildUndo(key, base, version),
+    ...(canRevert && {
+      undo: rollout ? buildAbort(key, version) : buildRevert(key, base, version),
+    }),
   })
   return buildRelease(version)
+}
+
+function describeVersion(
+  { key, content }: PublishCommand,
+  version: number,
+  isRollout: boolean,
+): string {
+  if (content === null) return `removed the document "${key.dataId}"`
+  return `${isRollout ? 'began to roll out' : 'published'} version ${version} of "${key.dataId}"`
 }
 
 function collectWarnings(

@@ -8,11 +8,6 @@ import { contentOf, isSecret, parseValues } from './values.ts'
 /** A changed document is a new object, so thousands of instances share one result. */
 const secretKeys = new WeakMap<Document, readonly string[]>()
 
-/** Such a group holds the state of another module, which alone knows what is valid there. */
-export function isInternalGroup(group: string): boolean {
-  return group.startsWith('SETTEE_')
-}
-
 export function internalGroupError(group: string): SetteeError {
   const message = `the group ${group} holds Settee's own state; use the commands of its module, or settee apply`
   return new SetteeError('SETTEE_ACCESS_DENIED', false, message)

@@ -13,10 +13,9 @@ import type { Evidence, Plan, Rollout, Verdict } from '../core/rollout.ts'
 import { idOf, type Document, type RolloutUpdate, type PublishCommand } from '../core/store.ts'
 import { refused } from '../errors.ts'
 import type { ConfigMetrics } from '../metrics.ts'
-import { describeChanges, buildUndo } from './change-log.ts'
+import { describeRolloutEnd } from './change-log.ts'
 import type { DurableStore } from './durable-store.ts'
 import { describeRefusal, stateOf, type InstanceTracker, type Session } from './instance-tracker.ts'
-import { contentOf, diffContent } from './values.ts'
 
 /**
  * The observations of this process during one step. Time is counted in ticks, so that time during
@@ -116,8 +115,13 @@ export class Rollouts {
   async end(document: Document, state: Rollout['state'], reason: string): Promise<Document> {
     const since = this.#ctx.clock.now()
     const updatedDocument = await this.#commitMove(document, { state, reason, since, members: [] })
-    if (document.rollout?.state === 'running') this.#metrics.rolloutsEnded(state).add()
+    this.#metrics.rolloutsEnded(state).add()
     return updatedDocument
+  }
+
+  /** The reason and the time of the rollback stay. */
+  acknowledge(document: Document): Promise<Document> {
+    return this.#commitMove(document, { state: 'aborted' })
   }
 
   onLeave({ program, instance }: Session): void {
@@ -240,17 +244,15 @@ export class Rollouts {
    */
   async #logChange(document: Document, why: string): Promise<void> {
     const { dataId: application, namespace } = document.key
-    const { version, base, isTakenBack } = document.versions.at(-1)!
-    const [from, to] = isTakenBack ? [version, base] : [base, version]
-    const message = `${isTakenBack ? 'rolled back' : 'published'} version ${version} of "${application}"`
+    const end = describeRolloutEnd(document)
+    const { message } = end
+    const isTakenBack = document.rollout!.state === 'takenBack'
     this.#ctx.log[isTakenBack ? 'warn' : 'info'](`${message}: ${why}`)
-    const changes = diffContent(document, contentOf(document, from), contentOf(document, to))
     const method = isTakenBack ? 'abort' : 'advance'
     const request = { application, namespace }
-    const undo = isTakenBack ? null : buildUndo(document.key, base, version)
     await this.#ctx.changes.record(
       { by: 'health gate', why, module: 'config', method, request, message },
-      async () => ({ result: null, end: { message, ...describeChanges(changes), undo } }),
+      async () => ({ result: null, end }),
     )
   }
 

@@ -80,7 +80,8 @@ test('the console publishes settings despite a concurrent change, reverts them a
   await post('applications/stock/set', { values: { 'shop.limit': 4 } })
   browser.expectFailures = true
   await send()
-  await page.getByText('is at version 1 (published by "bob")').waitFor()
+  await page.getByText('This has changed since you looked at it').waitFor()
+  await page.locator('dialog del', { hasText: '4' }).waitFor()
   await page.getByRole('button', { name: 'Cancel' }).click()
   await page.getByText('Continue from version 1').click()
   await decide(page, 'Publish')
@@ -112,6 +113,7 @@ test('the console publishes settings despite a concurrent change, reverts them a
   await assertNoHorizontalScrolling(phone, 'settings')
   await keepScreenshot(phone, 'config-390-zh-dark')
   await decide(phone, '确认知悉')
-  await page.getByText('Aborted').waitFor()
+  await page.getByText('Acknowledged', { exact: true }).waitFor()
+  assert.equal(await page.getByText('Rolled back', { exact: true }).count(), 2)
   assert.deepEqual(browser.complaints, [])
 })

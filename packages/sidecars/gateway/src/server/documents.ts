@@ -29,6 +29,7 @@ export function readDocument<Schema extends v.GenericSchema>(
     refuseNewerVersion('it', Number(fields.format), format)
     return { value: v.parse(schema, fields), version: document.version }
   } catch (cause) {
+    documentsOf(ctx).reportUnreadable(keyOf(dataId), document.version)
     const advice = `restore an earlier version with settee config revert ${dataId} VERSION --group ${group}`
     const message = `the document "${dataId}" of the group ${group} cannot be read: ${messageOf(cause)}; ${advice}`
     throw gatewayError('SETTEE_GATEWAY_UNAVAILABLE', message, { cause })
