@@ -50,10 +50,10 @@ export const methods: Readonly<Record<string, Partial<Record<Level, string>>>> =
   },
   application: { viewer: 'list show instances startup', operator: 'changes' },
   config: {
-    viewer: 'applications show history documents',
-    operator: 'set unset replace rollout advance abort adopt forget difference revert document publish remove',
+    viewer: 'applications show history difference documents',
+    operator: 'set unset replace rollout advance abort adopt forget revert document publish remove',
   },
-  guard: { viewer: 'resources seconds rules' },
+  guard: { viewer: 'resources seconds rules unmatched' },
   mesh: { viewer: 'list show' },
   runtime: { viewer: 'list show' },
   gateway: { applicationsRead: 'listAttempts', applicationsWrite: 'identifySites', viewer: 'list show' },

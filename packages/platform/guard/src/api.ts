@@ -40,6 +40,29 @@ export const ResourceRow = v.object({
 })
 export type ResourceRow = ShownBy<typeof ResourceRow>
 
+export const RuleCoverage = v.object({
+  /** The connected instances that have reported their rules. */
+  instanceCount: v.number(),
+  /** The rules that are not in force on all of them, each with the ids of a few that lack it. */
+  gaps: v.array(
+    v.object({
+      kind: v.picklist(ruleKinds),
+      index: v.number(),
+      instanceCount: v.number(),
+      sample: v.array(v.string()),
+    }),
+  ),
+})
+export type RuleCoverage = ShownBy<typeof RuleCoverage>
+
+/** A name in rules that is no resource of the application. */
+export const UnmatchedName = v.object({
+  ...v.pick(ResourceRow, ['application', 'namespace', 'resource']).entries,
+  /** The most similar resource; empty if none is known. */
+  nearest: v.string(),
+})
+export type UnmatchedName = ShownBy<typeof UnmatchedName>
+
 const applicationFields = {
   application: v.pipe(v.string(), v.description('Name of the application, such as stock.')),
   namespace: v.optional(v.pipe(v.string(), v.description('Environment.')), 'default'),
@@ -70,6 +93,18 @@ export const guardApi = defineContract('settee.Guard', {
       'Show the published rules of an application, or else the rules that it was started with.',
     request: v.object(applicationFields),
     /** `version` is the version of the application's settings. */
-    response: v.object({ version: v.number(), rules: v.object(ruleSchemas) }),
+    response: v.object({
+      version: v.number(),
+      /** No rule can be changed during a rollout of settings. */
+      isRollingOut: v.boolean(),
+      rules: v.object(ruleSchemas),
+      ...RuleCoverage.entries,
+    }),
+  }),
+  unmatched: method({
+    http: 'GET /unmatched',
+    summary: 'List the names in rules that match no resource, so that the rules limit nothing.',
+    request: v.object({}),
+    response: v.array(UnmatchedName),
   }),
 })

@@ -61,6 +61,19 @@ export const cli: ModuleCli<Methods> = {
         }),
     },
     rules: { render: (rules) => renderRules(rules, 'No rules.') },
+    unmatched: {
+      render: (names) =>
+        renderTable(names, {
+          columns: {
+            application: (one) => one.application,
+            namespace: (one) => one.namespace,
+            name: (one) => one.resource,
+            'most similar resource': (one) => one.nearest,
+          },
+          uncut: ['name'],
+          empty: 'Every rule matches a resource.',
+        }),
+    },
   },
   commands: [show],
   // Rules are settings of an application, and may be pasted from Sentinel's dashboard.
@@ -88,9 +101,9 @@ function renderResources(resources: ApiResponse<'resources'>): string {
   })
 }
 
-function renderRules({ rules }: ApiResponse<'rules'>, empty: string): string {
+function renderRules({ rules, gaps, instanceCount }: ApiResponse<'rules'>, empty: string): string {
   const rows = Object.entries<readonly Fields[]>(rules).flatMap(([kind, rulesOfKind]) =>
-    rulesOfKind.map((rule) => ({ kind: kind as RuleKind, rule: rule as Rule })),
+    rulesOfKind.map((rule, index) => ({ kind: kind as RuleKind, index, rule: rule as Rule })),
   )
   return renderTable(rows, {
     columns: {
@@ -101,5 +114,15 @@ function renderRules({ rules }: ApiResponse<'rules'>, empty: string): string {
     uncut: ['resource'],
     empty,
     note: ({ kind, rule }) => describeRule(kind, rule),
+    footnote({ kind, index }) {
+      // A control plane of release 0.4.0 sends no gaps.
+      const gap = (gaps as typeof gaps | undefined)?.find(
+        (one) => one.kind === kind && one.index === index,
+      )
+      return (
+        gap !== undefined &&
+        `guard.${kind}[${index}] is not in force on ${gap.instanceCount} of ${instanceCount} instances, such as ${gap.sample[0]}.`
+      )
+    },
   })
 }

@@ -14,6 +14,7 @@ import { guard } from './api.ts'
 import { linkOf } from './guard-card.tsx'
 import { pageMessages } from './page-messages.ts'
 import { useColumns } from './resources-page.tsx'
+import { UnmatchedNames } from './unmatched-names.tsx'
 
 const maxRows = 10
 
@@ -37,24 +38,29 @@ export function ApplicationPanel({ fields: { application, namespace } }: PagePro
     <a href={linkTo('/guard', { text: application })}>{t('showAll', { count: rows.length })}</a>
   )
   return (
-    <Panel title={t('nav')} aside={rows.length > maxRows ? showAll : undefined}>
-      <Loaded query={query}>
-        {() =>
-          rows.length === 0 ? (
-            <p className="quiet">{t('noResources')}</p>
-          ) : (
-            <div className="stack">
-              <p className="quiet">{t('hint')}</p>
-              <RecordTable
-                label={t('nav')}
-                columns={columns}
-                rows={rows.slice(0, maxRows)}
-                rowKey={linkOf}
-              />
-            </div>
-          )
-        }
-      </Loaded>
-    </Panel>
+    <>
+      <Panel title={t('nav')} aside={rows.length > maxRows ? showAll : undefined}>
+        <Loaded query={query}>
+          {() =>
+            rows.length === 0 ? (
+              <p className="quiet">{t('noResources')}</p>
+            ) : (
+              <div className="stack">
+                <p className="quiet">{t('hint')}</p>
+                <RecordTable
+                  label={t('nav')}
+                  columns={columns}
+                  rows={rows.slice(0, maxRows)}
+                  rowKey={linkOf}
+                />
+              </div>
+            )
+          }
+        </Loaded>
+      </Panel>
+      <UnmatchedNames
+        isWanted={(one) => one.application === application && one.namespace === namespace}
+      />
+    </>
   )
 }

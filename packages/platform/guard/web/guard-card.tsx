@@ -24,15 +24,17 @@ export function GuardCard(): ReactNode {
           <>
             <Counts
               counts={[
-                { name: t('resources'), value: rows.length },
+                { name: t('resources'), value: rows.length, to: linkTo('/guard') },
                 {
                   name: t('refusing'),
-                  value: rows.filter((row) => row.refusedCount > 0).length,
+                  value: rows.filter(filters.refusing).length,
+                  to: linkTo('/guard', { only: 'refusing' }),
                   tone: 'waiting',
                 },
                 {
                   name: t('open'),
-                  value: rows.filter((row) => row.openCount > 0).length,
+                  value: rows.filter(filters.open).length,
+                  to: linkTo('/guard', { only: 'open' }),
                   tone: 'bad',
                 },
               ]}
@@ -71,6 +73,18 @@ export function TriggeredRule({
   )
 }
 
-export function linkOf({ application, resource, namespace }: ResourceRow): string {
+export type ResourceName = Pick<ResourceRow, 'application' | 'namespace' | 'resource'>
+
+export function formatApplication({ application, namespace }: ResourceName): string {
+  return namespace === 'default' ? application : `${application} (${namespace})`
+}
+
+/** The filters of the list, by the value of `only` in its address. */
+export const filters = {
+  refusing: (row: ResourceRow): boolean => row.refusedCount > 0,
+  open: (row: ResourceRow): boolean => row.openCount > 0,
+}
+
+export function linkOf({ application, resource, namespace }: ResourceName): string {
   return linkTo('/guard/:application/:resource', { application, resource, namespace })
 }

@@ -1,5 +1,6 @@
 /** The page of one resource: its calls per second, and its rules. */
 import {
+  ApiError,
   BackLink,
   Label,
   linkTo,
@@ -14,31 +15,46 @@ import {
 import { useState, type ReactNode } from 'react'
 import type { Figures, ResourceRow } from '../src/api.ts'
 import { guard } from './api.ts'
-import { TriggeredRule } from './guard-card.tsx'
-import { meanMsOf, formatApplication } from './resources-page.tsx'
+import { formatApplication, linkOf, TriggeredRule } from './guard-card.tsx'
+import { meanMsOf } from './resources-page.tsx'
 import { RulePanel } from './rule-panel.tsx'
 import { pageMessages } from './page-messages.ts'
 import './section.css'
 
 export function ResourcePage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { application, resource = '', namespace } = fields
-  const query = useAnswer(guard, 'seconds', { application, resource, namespace })
-  const hint = query.data && {
-    hint: t(query.data.direction, { application: formatApplication(query.data) }),
-  }
+  const { application = '', resource = '', namespace = 'default' } = fields
+  const name = { application, resource, namespace }
+  const query = useAnswer(guard, 'seconds', name)
+  const isUnreported = query.error instanceof ApiError && query.error.status === 404
+  const hint = !isUnreported &&
+    query.data && {
+      hint: t(query.data.direction, { application: formatApplication(query.data) }),
+    }
   return (
     <>
       <BackLink to={linkTo('/guard')}>{t('nav')}</BackLink>
       <PageHead title={resource} {...hint} />
-      <Loaded query={query}>
-        {(row) => (
-          <>
-            <Charts row={row} seconds={row.seconds} />
-            <RulePanel row={row} lastSecond={row.seconds.at(-1)!} />
-          </>
-        )}
-      </Loaded>
+      {isUnreported ? (
+        <>
+          <p className="toned-notice" data-tone="waiting">
+            {t('unreported', { application: formatApplication(name) })}
+          </p>
+          <RulePanel key={linkOf(name)} row={name} />
+        </>
+      ) : (
+        <Loaded key={linkOf(name)} query={query}>
+          {(row) => (
+            <>
+              <Charts row={row} seconds={row.seconds} />
+              <RulePanel
+                row={row}
+                calls={{ direction: row.direction, lastSecond: row.seconds.at(-1)! }}
+              />
+            </>
+          )}
+        </Loaded>
+      )}
     </>
   )
 }

@@ -21,10 +21,15 @@ import {
 import type { ReactNode } from 'react'
 import { recentSeconds, type Figures, type ResourceRow } from '../src/api.ts'
 import { guard } from './api.ts'
-import { TriggeredRule, linkOf } from './guard-card.tsx'
+import {
+  filters,
+  formatApplication,
+  linkOf,
+  TriggeredRule,
+  type ResourceName,
+} from './guard-card.tsx'
 import { pageMessages } from './page-messages.ts'
-
-const maxRows = 200
+import { UnmatchedNames } from './unmatched-names.tsx'
 
 export function ResourcesPage({ fields }: PageProps): ReactNode {
   const { text = '' } = fields
@@ -33,9 +38,11 @@ export function ResourcesPage({ fields }: PageProps): ReactNode {
   const columns = useColumns()
   const query = useAnswer(guard, 'resources')
   const filterText = text.trim().toLowerCase()
-  const rows = (query.data ?? [])
-    .filter(isInNamespace)
-    .filter((row) => `${formatApplication(row)} ${row.resource}`.toLowerCase().includes(filterText))
+  const isWanted = (row: ResourceName): boolean =>
+    isInNamespace(row) &&
+    `${formatApplication(row)} ${row.resource}`.toLowerCase().includes(filterText)
+  const only = (['refusing', 'open'] as const).find((one) => one === fields['only'])
+  const rows = (query.data ?? []).filter((row) => isWanted(row) && (!only || filters[only](row)))
   const search = (next: string) =>
     follow(linkTo('/guard', { ...fields, text: next }), { replace: true })
   return (
@@ -57,31 +64,28 @@ export function ResourcesPage({ fields }: PageProps): ReactNode {
                   namespaces={allRows.map((row) => row.namespace)}
                 />
               </div>
+              {only && (
+                <p>
+                  {t(`only.${only}`)}{' '}
+                  <a href={linkTo('/guard', { ...fields, only: '' })}>{t('showAllResources')}</a>
+                </p>
+              )}
               {rows.length === 0 ? (
-                <EmptyState title={t('noMatch', { text: text || namespace })} />
+                <EmptyState
+                  title={t('noMatch', { text: text || namespace || t(only ?? 'resources') })}
+                />
               ) : (
                 <div className="panel still-list">
-                  <RecordTable
-                    label={t('nav')}
-                    columns={columns}
-                    rows={rows.slice(0, maxRows)}
-                    rowKey={linkOf}
-                  />
+                  <RecordTable label={t('nav')} columns={columns} rows={rows} rowKey={linkOf} />
                 </div>
               )}
-              {rows.length > maxRows ? (
-                <p className="quiet">{t('more', { count: rows.length - maxRows })}</p>
-              ) : null}
             </>
           )
         }
       </Loaded>
+      <UnmatchedNames isWanted={isWanted} />
     </>
   )
-}
-
-export function formatApplication({ application, namespace }: ResourceRow): string {
-  return namespace === 'default' ? application : `${application} (${namespace})`
 }
 
 export function meanMsOf({ sumMs, endedCount }: Figures): number | undefined {

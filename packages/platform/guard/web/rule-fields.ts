@@ -112,6 +112,9 @@ export function readField(rule: Draft, { name, choices }: Field): string {
 
 export function writeField(rule: Draft, { name, isText }: Field, text: string): Draft {
   if (name === 'monitor' || name === 'perCaller') return { ...rule, [name]: text === '1' }
+  // A limit of concurrent calls is always per instance, and the form hides its scope.
+  if (name === 'grade' && text === '0' && rule['clusterMode'] === true)
+    return { ...rule, grade: 0, clusterMode: false }
   if (name === 'scope') {
     const clusterConfig = {
       ...(rule['clusterConfig'] as Draft),

@@ -13,8 +13,15 @@ export const guard: Module = guardServer(({ modules, changes }) => {
   const { show, set } = instance.handlers as unknown as ApiHandlers<typeof configApi.methods>
   return {
     async read(name) {
-      const { version, settings } = await show(name, { by: '', why: '', describe() {} })
-      return { version, texts: Object.fromEntries(settings.map(({ key, value }) => [key, value])) }
+      const { version, isRollingOut, settings } = await show(
+        { ...name, offset: 0 },
+        { by: '', why: '', describe() {} },
+      )
+      return {
+        version,
+        isRollingOut,
+        texts: Object.fromEntries(settings.map(({ key, value }) => [key, value])),
+      }
     },
     write(update, by) {
       const request = { ...update, dryRun: false, undeclared: false }

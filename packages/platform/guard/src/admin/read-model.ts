@@ -1,8 +1,9 @@
 /** The read-only handlers of the admin API, and the incidents for open circuit breakers. */
 import type { ApiHandlers, Incident } from '@settee/boot/internal'
-import { recentSeconds, type guardApi, type ResourceRow } from '../api.ts'
+import { recentSeconds, type guardApi, type ResourceRow, type UnmatchedName } from '../api.ts'
 import { retainedSeconds, lastSeconds, summarize } from '../core/resource-stats.ts'
 import { notReportedError, type ServerState } from '../server/state.ts'
+import { findCoverage } from './rule-coverage.ts'
 
 /**
  * How long a breaker must stay open before it raises an incident. A breaker that closes sooner is
@@ -10,11 +11,18 @@ import { notReportedError, type ServerState } from '../server/state.ts'
  */
 const incidentAfterMs = 30_000
 
-export function createHandlers(server: ServerState): ApiHandlers<typeof guardApi.methods> {
+export function createHandlers(
+  server: ServerState,
+  unmatched: () => readonly UnmatchedName[],
+): ApiHandlers<typeof guardApi.methods> {
   const { stats, now } = server
   return {
     resources: () => listResources(server),
-    rules: server.rulesOf,
+    async rules(name) {
+      const published = await server.rulesOf(name)
+      return { ...published, ...findCoverage(server, name, published.rules) }
+    },
+    unmatched,
     seconds(name) {
       const trackedResource = stats.find(name, now())?.resources.get(name.resource)
       if (trackedResource === undefined)
@@ -54,6 +62,14 @@ function encodeName(name: string): string {
   return encodeURIComponent(name.toWellFormed())
 }
 
+export function pageOf({
+  application,
+  namespace,
+  resource,
+}: Omit<UnmatchedName, 'nearest'>): string {
+  return `/guard/${[application, resource].map(encodeName).join('/')}?namespace=${encodeName(namespace)}`
+}
+
 export function findOpenBreakers(server: ServerState): readonly Omit<Incident, 'module'>[] {
   return allResources(server).flatMap(({ application, namespace, resource, tracked }) => {
     const since = Math.min(
@@ -64,8 +80,7 @@ export function findOpenBreakers(server: ServerState): readonly Omit<Incident, '
     // raises no incident.
     const { refusedCount, errorCount } = summarize(tracked, retainedSeconds, server.now())
     if (refusedCount + errorCount === 0) return []
-    const path = [application, resource].map(encodeName).join('/')
-    const page = `/guard/${path}?namespace=${encodeName(namespace)}`
+    const page = pageOf({ application, namespace, resource })
     const message = `the circuit breaker of "${resource}" in "${application}" stays open; fix the failing dependency, or change the rule`
     return [
       {

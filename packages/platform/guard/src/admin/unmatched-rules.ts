@@ -2,10 +2,12 @@
 import type { Incident } from '@settee/boot/internal'
 import { editDistance, nearestOf } from '@settee/kit/internal'
 import * as v from 'valibot'
+import type { UnmatchedName } from '../api.ts'
 import { keyOf, type Application, type ApplicationName } from '../core/resource-stats.ts'
 import { withoutVersion } from '../core/resource-name.ts'
 import { ruleKinds } from '../rules.ts'
 import type { ServerState } from '../server/state.ts'
+import { pageOf } from './read-model.ts'
 
 /**
  * Local code becomes a resource only at its first call, so an unmatched name that is not an obvious
@@ -14,7 +16,8 @@ import type { ServerState } from '../server/state.ts'
 const incidentAfterMs = 10 * 60_000
 const maxTypoDistance = 2
 /**
- * The maximum number of unmatched names that are reported per application, because searching for
+ * The maximum number of unmatched names per application that get a warning or an incident,
+ * because searching for
  * the most similar resource name is expensive.
  */
 const maxNamesPerApplication = 20
@@ -41,52 +44,79 @@ export function findRuleWarnings(
   const rules = changes
     .filter(({ key }) => ruleKinds.some((kind) => key === `guard.${kind}`))
     .flatMap(({ after }) => parseList(after))
-  return findUnmatchedNames(application, rules).map((resource) =>
-    describeUnmatchedRule(application, resource, findNearest(application, resource)),
-  )
+  return findUnmatchedNames(application, rules)
+    .slice(0, maxNamesPerApplication)
+    .map((resource) =>
+      describeUnmatchedRule(application, resource, findNearest(application, resource)),
+    )
 }
 
-/**
- * @returns a function that lists the incidents for unmatched rules. It remembers when it first saw
- *   each unmatched name.
- */
-export function watchUnmatchedRules({
-  stats,
-  now,
-}: ServerState): () => readonly Omit<Incident, 'module'>[] {
-  let unmatchedById = new Map<
-    string,
-    { since: number; resourceCount: number; nearest?: NearestName | undefined }
-  >()
-  return () => {
-    const previousById = unmatchedById
-    unmatchedById = new Map()
-    // When the statistics are full, some resources are not tracked, so their rules would wrongly
-    // appear unmatched.
-    const applications = stats.isFull ? [] : stats.applications(now())
-    return applications.flatMap((reportingApplication) =>
-      findUnmatchedNames(
-        reportingApplication,
-        Object.values(reportingApplication.rules ?? {}).flat(),
-      ).flatMap((resource) => {
-        const id = `guard:unmatched:${keyOf(reportingApplication)}:${resource}`
-        const state = previousById.get(id) ?? { since: Math.round(now()), resourceCount: -1 }
-        unmatchedById.set(id, state)
-        if (state.resourceCount !== reportingApplication.resources.size)
-          state.nearest = findNearest(reportingApplication, resource)
-        state.resourceCount = reportingApplication.resources.size
-        const { since, nearest } = state
-        if (nearest?.isTypo !== true && now() - since < incidentAfterMs) return []
-        const kind = nearest === undefined ? 'unmatchedRule' : 'misnamedRule'
-        const values = {
-          application: reportingApplication.application,
-          resource,
-          nearest: nearest?.name ?? '',
-        }
-        const message = describeUnmatchedRule(reportingApplication, resource, nearest)
-        return [{ id, kind, message, values, since, page: '/guard' }]
+interface Unmatched extends Omit<UnmatchedName, 'nearest'> {
+  readonly since: number
+  /** The number of the application's resources when `nearest` was searched; -1 if it never was. */
+  resourceCount: number
+  nearest?: NearestName | undefined
+}
+
+/** Lists the unmatched names of all applications, and remembers when it first saw each. */
+export class UnmatchedRules {
+  readonly #server: ServerState
+  #byId = new Map<string, Unmatched>()
+
+  constructor(server: ServerState) {
+    this.#server = server
+  }
+
+  list(): readonly UnmatchedName[] {
+    return Array.from(
+      this.#refresh().values(),
+      ({ application, namespace, resource, nearest }) => ({
+        application,
+        namespace,
+        resource,
+        nearest: nearest?.name ?? '',
       }),
     )
+  }
+
+  incidents(): readonly Omit<Incident, 'module'>[] {
+    return [...this.#refresh()].flatMap(([id, unmatched]) => {
+      const { application, resource, since, nearest, resourceCount } = unmatched
+      const isDue = nearest?.isTypo === true || this.#server.now() - since >= incidentAfterMs
+      if (!isDue || resourceCount === -1) return []
+      const kind = nearest === undefined ? 'unmatchedRule' : 'misnamedRule'
+      const values = { application, resource, nearest: nearest?.name ?? '' }
+      const message = describeUnmatchedRule(unmatched, resource, nearest)
+      return [{ id, kind, message, values, since, page: pageOf(unmatched) }]
+    })
+  }
+
+  #refresh(): ReadonlyMap<string, Unmatched> {
+    const { stats, now } = this.#server
+    const previousById = this.#byId
+    this.#byId = new Map()
+    // When the statistics are full, some resources are not tracked, so their rules would wrongly
+    // appear unmatched.
+    for (const reporting of stats.isFull ? [] : stats.applications(now())) {
+      const { application, namespace, resources, rules = {} } = reporting
+      const names = findUnmatchedNames(reporting, Object.values(rules).flat())
+      for (const [index, resource] of names.entries()) {
+        const id = `guard:unmatched:${keyOf(reporting)}:${resource}`
+        const since = Math.round(now())
+        const state = previousById.get(id) ?? {
+          application,
+          namespace,
+          resource,
+          since,
+          resourceCount: -1,
+        }
+        this.#byId.set(id, state)
+        if (index >= maxNamesPerApplication || state.resourceCount === resources.size) continue
+        state.nearest = findNearest(reporting, resource)
+        state.resourceCount = resources.size
+      }
+    }
+    return this.#byId
   }
 }
 
@@ -101,7 +131,7 @@ function findUnmatchedNames(
   const unmatched = new Set(referencedNames.filter((name) => !resources.has(name)))
   if (unmatched.size > 0)
     for (const name of resources.keys()) unmatched.delete(withoutVersion(name))
-  return [...unmatched].slice(0, maxNamesPerApplication)
+  return [...unmatched]
 }
 
 function findNearest({ resources }: Application, ruleResource: string): NearestName | undefined {
@@ -120,7 +150,7 @@ function findNearest({ resources }: Application, ruleResource: string): NearestN
 }
 
 function describeUnmatchedRule(
-  { application }: Application,
+  { application }: ApplicationName,
   resource: string,
   nearest?: NearestName,
 ): string {

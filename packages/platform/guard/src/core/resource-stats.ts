@@ -34,6 +34,11 @@ export interface Application extends ApplicationName {
   readonly resources: Map<string, TrackedResource>
   /** The active rules, as most recently reported by any instance. */
   rules: Report['rules']
+  /** The active rules of each instance, by its id. Equal rules are usually the same object. */
+  readonly rulesByInstance: Map<
+    string,
+    { readonly rules: NonNullable<Report['rules']>; readonly atMs: number }
+  >
 }
 
 export interface TrackedResource {
@@ -77,9 +82,14 @@ export class ResourceStats {
       ...name,
       resources: new Map(),
       rules: undefined,
+      rulesByInstance: new Map(),
     }
     this.#applications.set(keyOf(name), application)
-    application.rules = report.rules ?? application.rules
+    if (report.rules !== undefined) {
+      if (JSON.stringify(report.rules) !== JSON.stringify(application.rules))
+        application.rules = report.rules
+      application.rulesByInstance.set(instance, { rules: application.rules!, atMs: nowMs })
+    }
     // Corrects for the instance's clock, which may be wrong by any amount.
     const skewMs = Math.trunc((nowMs - report.nowMs) / 1000) * 1000
     const quotas = report.resources.flatMap((reported) => {
@@ -100,7 +110,7 @@ export class ResourceStats {
       const quota = reported.demand && resource.pool.grant(instance, reported.demand, nowMs)
       return quota === undefined ? [] : [{ name: reported.name, ...quota }]
     })
-    return { askedMs: report.nowMs, wantsWhole: application.rules === undefined, quotas }
+    return { askedMs: report.nowMs, wantsWhole: !application.rulesByInstance.has(instance), quotas }
   }
 
   #findOrTrack(
@@ -119,7 +129,9 @@ export class ResourceStats {
   #sweep(nowMs: number): void {
     if (nowMs - this.#lastSweepMs < 1000) return
     this.#lastSweepMs = nowMs
-    for (const [key, { resources }] of this.#applications) {
+    for (const [key, { resources, rulesByInstance }] of this.#applications) {
+      for (const [id, { atMs }] of rulesByInstance)
+        if (nowMs - atMs > retentionMs) rulesByInstance.delete(id)
       for (const [name, { seconds, states, lastSeenMs }] of resources) {
         for (const at of seconds.keys()) if (nowMs - at > retentionMs) seconds.delete(at)
         for (const [id, state] of states)

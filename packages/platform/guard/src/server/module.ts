@@ -11,7 +11,7 @@ import { maxTrackedResources } from '../core/resource-stats.ts'
 import { createServerState, type RuleStore } from './state.ts'
 import { Report } from './report.ts'
 import type { SentinelBridge } from './sentinel-bridge.ts'
-import { findRuleWarnings, watchUnmatchedRules } from '../admin/unmatched-rules.ts'
+import { findRuleWarnings, UnmatchedRules } from '../admin/unmatched-rules.ts'
 
 export type { RuleStore } from './state.ts'
 
@@ -56,7 +56,7 @@ export function guardServer(storeOf: (ctx: AppContext) => RuleStore): Module {
     create(ctx, config) {
       const server = createServerState(ctx, storeOf(ctx))
       const { stats, now } = server
-      const findUnmatchedRules = watchUnmatchedRules(server)
+      const unmatchedRules = new UnmatchedRules(server)
       let bridge: SentinelBridge | undefined
       return {
         leaderPorts: [],
@@ -85,9 +85,9 @@ export function guardServer(storeOf: (ctx: AppContext) => RuleStore): Module {
             )
           return response
         },
-        incidents: () => [...findOpenBreakers(server), ...findUnmatchedRules()],
+        incidents: () => [...findOpenBreakers(server), ...unmatchedRules.incidents()],
         warnOfSettings: (name, changes) => findRuleWarnings(server, name, changes),
-        handlers: createHandlers(server),
+        handlers: createHandlers(server, () => unmatchedRules.list()),
       }
     },
   })

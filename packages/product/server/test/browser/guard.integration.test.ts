@@ -40,13 +40,14 @@ test('a rule is edited on the page that shows its effect, and overwrites no conc
 
   const other = await browser.openPage({ locale: 'en-US' })
   await other.goto(page.url())
-  const removeTooLate = await open(other, 'Remove')
+  await open(other, 'Remove')
   const change = await open(page, 'Change')
   await page.locator('dialog').getByLabel('Mode').selectOption('Enforce')
   await change()
   await other.getByText('Limit refuses').waitFor()
-  await removeTooLate()
-  await other.locator('dialog [role=alert]').waitFor()
+  // The rule that the dialog would have removed no longer exists.
+  await other.getByRole('dialog').waitFor({ state: 'detached' })
+  await other.locator('.notice[role=alert]').waitFor()
 
   const remove = await open(page, 'Remove')
   await remove()
