@@ -2,7 +2,10 @@
 import { Applied, requestFields, withPreconditions, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
-import { instanceEntries, maxWeight } from './health/instance.ts'
+import { scopeOfRequest } from './admin/scope.ts'
+import { instanceAddressOf, type ProviderName } from './core/drains.ts'
+import { instanceEntries, knownFieldsOf, maxWeight } from './health/instance.ts'
+import { canonicalIpOf } from './protocol/endpoint.ts'
 
 export { labelOf } from './admin/scope.ts'
 
@@ -72,7 +75,9 @@ export type ServiceDetail = ShownBy<typeof ServiceDetail>
 
 /** An instance of an application that provides services. */
 export const Provider = v.object({
-  ...v.omit(Endpoint, ['application', 'attributes', 'protocol', 'weightOverride']).entries,
+  ...v.omit(Endpoint, ['application', 'attributes', 'protocol']).entries,
+  /** The highest weight that callers use for one of its services; with 0 it gets no calls. */
+  weight: v.number(),
   /** `namespace` and `version` are empty if the provider has not published them. */
   namespace: v.string(),
   version: v.string(),
@@ -144,6 +149,7 @@ const ServiceRequest = v.object({ dataId, ...scopeFields })
 export type ServiceRequest = ShownBy<typeof ServiceRequest>
 
 const limit = v.optional(requestFields.whole('Maximum number of entries; by default all.'))
+const offset = v.optional(requestFields.whole('Number of entries to skip.'), 0)
 const force = requestFields.flag('Do it even if a service is left without a provider.')
 /** The services that have no provider after a change. */
 const unserved = v.array(v.string())
@@ -162,7 +168,9 @@ const contract = defineContract('settee.Registry', {
     request: v.object({
       ...scopeFields,
       text: optionalText('Only services whose name or group contains this text.'),
+      withoutProvider: requestFields.flag('Only services that have no provider.'),
       limit,
+      offset,
     }),
     response: v.array(ServiceSummary),
   }),
@@ -186,12 +194,15 @@ const contract = defineContract('settee.Registry', {
       ...ServiceRequest.entries,
       text: optionalText('Only entries whose address or application contains this text.'),
       limit,
+      offset,
     }),
     response: ServiceDetail,
   }),
   release: method({
     http: 'POST /services/:dataId/release',
     summary: 'Remove the lost endpoints that mass-offline protection keeps for a service.',
+    // `ifMatch` lists the endpoints.
+    maxBodyBytes: 2 ** 20,
     request: ServiceRequest,
     response: v.object({ releasedCount: v.number() }),
   }),
@@ -273,9 +284,9 @@ const contract = defineContract('settee.Registry', {
   }),
   addInstance: method({
     http: 'POST /add-instance',
-    summary: 'Add or replace a static instance, which is listed while its health check passes.',
+    summary: 'Add a static instance, which is listed while its health check passes.',
     request: v.strictObject({ ...ServiceRequest.entries, ...instanceEntries }),
-    response: v.object({ wasReplaced: v.boolean() }),
+    response: none,
   }),
   removeInstance: method({
     http: 'POST /remove-instance',
@@ -287,7 +298,7 @@ const contract = defineContract('settee.Registry', {
     http: 'POST /instances/:name',
     summary: 'Replace all static instances of a service.',
     applies: 'instances',
-    maxBodyBytes: 512 * 1024,
+    maxBodyBytes: 2 ** 20,
     request: v.object({
       name: requestFields.text('Name of the service, unless the values have one.', 1024),
       values: v.strictObject({
@@ -302,13 +313,87 @@ const contract = defineContract('settee.Registry', {
   }),
 })
 
+function findNamed<Entry extends ProviderName>(
+  entries: readonly Entry[],
+  name: ProviderName,
+): Entry | undefined {
+  const [application, address] = [
+    name.application.replace(/^-$/, ''),
+    instanceAddressOf(name.address),
+  ]
+  return entries.find((one) => one.application === application && one.address === address)
+}
+
+function findProvider(
+  [view]: readonly RegisteredApplication[],
+  { address }: ProviderName,
+): Provider | undefined {
+  return view?.providers.find((one) => one.address === instanceAddressOf(address))
+}
+
+/** A query cannot have an empty field. */
+const applicationOf = ({ application }: ProviderName) => ({ application: application || '-' })
+
+const sameBlock = {
+  read: 'overrides',
+  select: ({ blocks }: Overrides, request: { readonly ip: string }) => ({
+    isBlocked: blocks.some((one) => one.ip === canonicalIpOf(request.ip)),
+  }),
+} as const
+
+const samePause = {
+  read: 'overrides',
+  select: ({ pause }: Overrides) => ({ since: pause?.since ?? null }),
+} as const
+
+const sameInstance = {
+  read: 'instances',
+  request: (request: ServiceRequest) => ({ dataId: request.dataId, ...scopeOfRequest(request) }),
+  select: (instances: readonly CheckedInstance[], { address }: { readonly address: string }) =>
+    instances
+      .map(knownFieldsOf)
+      .find((one) => instanceAddressOf(one.address) === instanceAddressOf(address)),
+} as const
+
 export const registryApi = withPreconditions(contract, {
-  block: {
-    read: 'overrides',
-    select: ({ blocks }, { ip }) => blocks.find((one) => one.ip === ip)?.since,
+  release: {
+    read: 'service',
+    request: (request) => request,
+    select: ({ endpoints }) =>
+      endpoints.filter(({ isKept }) => isKept).map(({ address }) => address),
   },
-  unblock: {
+  drain: {
+    read: 'applications',
+    request: applicationOf,
+    select(applications, request) {
+      const provider = findProvider(applications, request)
+      return provider && { isDrained: provider.isDrained, lastProviderOf: provider.lastProviderOf }
+    },
+  },
+  undrain: { read: 'drains', select: (drains, request) => findNamed(drains, request)?.since },
+  setWeight: {
+    read: 'applications',
+    request: applicationOf,
+    select(applications, request) {
+      const provider = findProvider(applications, request)
+      const lastProviderOf = request.weight === 0 ? provider?.lastProviderOf : []
+      return provider && { weight: provider.weightOverride, lastProviderOf }
+    },
+  },
+  resetWeight: {
     read: 'overrides',
-    select: ({ blocks }, { ip }) => blocks.find((one) => one.ip === ip)?.since,
+    select: ({ weights }, request) => findNamed(weights, request)?.weight,
+  },
+  block: sameBlock,
+  unblock: sameBlock,
+  pause: samePause,
+  resume: samePause,
+  addInstance: sameInstance,
+  removeInstance: sameInstance,
+  setInstances: {
+    read: 'instances',
+    request: ({ name, values }) => ({ dataId: values.service ?? name, ...scopeOfRequest(values) }),
+    select: (instances) =>
+      instances.map(knownFieldsOf).toSorted((a, b) => (a.address < b.address ? -1 : 1)),
   },
 })

@@ -91,9 +91,9 @@ export const cli: ModuleCli<typeof registryApi.methods> = {
     addInstance: {
       completeRequests: (requests) => requests.map(readMetadata),
       run: addInstance,
-      render: ({ wasReplaced }, { dataId, address }) =>
+      render: (_response, { dataId, address }) =>
         paragraphs(
-          `${wasReplaced ? 'Replaced' : 'Added'} the static instance ${quoteName(address)} of ${quoteName(dataId)}.`,
+          `Added the static instance ${quoteName(address)} of ${quoteName(dataId)}.`,
           'It is listed while its check passes; see settee registry instances.',
         ),
     },
@@ -167,11 +167,15 @@ function renderServices(services: readonly ServiceSummary[]): string {
   })
 }
 
-function renderService(service: ServiceDetail, request?: { limit?: number | undefined }): string {
+function renderService(
+  service: ServiceDetail,
+  request?: { limit?: number | undefined; offset?: number },
+): string {
   const { dataId, group, version, changedAt, endpoints, subscribers } = service
   const { namespace, namesakes, silentNodes } = service
   const omitted = (count: number, shown: readonly unknown[]): string | false =>
-    shown.length === request?.limit && describeOmitted(count - shown.length, '--text')
+    shown.length === request?.limit &&
+    describeOmitted(count - shown.length - (request.offset ?? 0), '--text')
   return paragraphs(
     renderFields({ service: dataId, namespace, group, version, changed: formatInstant(changedAt) }),
     section('Endpoints', renderEndpoints(endpoints)),
@@ -294,7 +298,7 @@ async function showService(
     await runDefault()
   } catch (error) {
     if (!isSetteeError(error) || error.details?.['status'] !== 404) throw error
-    const { dataId: _dataId, text: _text, limit: _limit, ...scope } = request
+    const { dataId: _dataId, text: _text, limit: _limit, offset: _offset, ...scope } = request
     const name = String(request['dataId'])
     const services = await client.call(registryApi.methods.services, scope)
     const matches = [...new Set(services.map(({ dataId }) => dataId))].filter(

@@ -1,5 +1,6 @@
 /** The contracts that an application serves and calls, and its providers, for its page. */
 import {
+  IncidentNotices,
   Label,
   Loaded,
   Panel,
@@ -27,6 +28,9 @@ export function ApplicationPanel({ fields: { application = '' } }: PageProps): R
             <p className="quiet">{t('noContracts')}</p>
           ) : (
             <div className="stack">
+              <IncidentNotices
+                fits={({ module, kind }) => module === registry.module && kind === 'paused'}
+              />
               <Services title={t('served')} services={view.served} />
               <Services title={t('called')} services={view.called} />
               <Providers application={application} providers={view.providers} />
@@ -55,6 +59,17 @@ function Services(props: {
   )
 }
 
+function statusOf({
+  isDrained,
+  isBlocked,
+  isKept,
+  weight,
+}: Provider): 'drained' | 'blocked' | 'kept' | 'weightless' | 'listed' {
+  if (isDrained || isBlocked) return isDrained ? 'drained' : 'blocked'
+  if (isKept) return 'kept'
+  return weight === 0 ? 'weightless' : 'listed'
+}
+
 function Providers(props: {
   readonly application: string
   readonly providers: readonly Provider[]
@@ -77,11 +92,10 @@ function Providers(props: {
       title: t('state'),
       place: 'mark',
       align: 'end',
-      render: ({ isDrained, isBlocked, isKept }) => (
-        <Label tone={isDrained || isBlocked || isKept ? 'waiting' : 'good'}>
-          {t(isDrained ? 'drained' : isBlocked ? 'blocked' : isKept ? 'kept' : 'listed')}
-        </Label>
-      ),
+      render: (provider) => {
+        const status = statusOf(provider)
+        return <Label tone={status === 'listed' ? 'good' : 'waiting'}>{t(status)}</Label>
+      },
     },
     {
       key: 'action',

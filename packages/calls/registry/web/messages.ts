@@ -24,7 +24,7 @@ export const registryMessages = defineMessages(
     kept: 'lost, still listed',
     keptCount: '{kept} of {all} kept',
     release: 'Remove lost endpoints',
-    releaseTitle: 'Remove the lost endpoints?',
+    releaseTitle: 'Remove {count} lost endpoint? | Remove {count} lost endpoints?',
     releaseHint:
       'Callers stop using them, even those that still answer. A provider that registers again is listed again.',
     zone: 'Zone',
@@ -32,6 +32,11 @@ export const registryMessages = defineMessages(
     pushed: 'Endpoint list',
     upToDate: 'up to date',
     behind: 'outdated',
+    'incident.massOffline':
+      '{keptCount} of {healthyCount} endpoints of “{dataId}” disappeared together without unregistering. They stay listed until they return or are replaced, at most for --registry.protect-for. Check these providers and the network. If they are permanently gone, choose “Remove lost endpoints”',
+    'incident.paused':
+      '“{by}” has paused the registry’s pushes, so subscribers learn of no change, and new ones get no list; choose “Resume pushes” under Services',
+    'incident.manyWithoutProvider': '{count} more services have callers but no provider',
   },
   {
     nav: '服务',
@@ -55,18 +60,21 @@ export const registryMessages = defineMessages(
     kept: '已失联，保留中',
     keptCount: '{all} 个中保留 {kept} 个',
     release: '移除失联端点',
-    releaseTitle: '移除失联的端点？',
+    releaseTitle: '移除 {count} 个失联端点？',
     releaseHint: '调用方将不再使用它们，即使它们仍能应答。重新注册的提供者会再次列出。',
     zone: '机房',
     registered: '注册时间',
     pushed: '端点列表',
     upToDate: '最新',
     behind: '已过期',
+    'incident.massOffline':
+      '“{dataId}”的 {healthyCount} 个端点中有 {keptCount} 个未注销便同时失联。它们将保留至恢复或被替换，最长为 --registry.protect-for。请检查这些提供者和网络；若确已永久下线，请移除失联端点',
+    'incident.paused':
+      '“{by}”暂停了注册中心的推送，订阅者不会得知任何变更，新的订阅者也收不到列表；请恢复推送',
+    'incident.manyWithoutProvider': '另有 {count} 个服务有调用方但没有提供者',
   },
   {
     'incident.noProvider': '服务“{dataId}”没有提供者，但 {callers} 正在调用它；请启动提供者',
-    'incident.massOffline':
-      '“{dataId}”的 {healthyCount} 个端点中有 {keptCount} 个未注销便同时失联。它们将保留至恢复或被替换，最长为 --registry.protect-for。请检查这些提供者和网络；若确已永久下线，请移除失联端点',
     'incident.allDrained':
       '服务“{dataId}”的所有提供者都已摘流或被屏蔽，但仍有调用方；请恢复一个提供者的流量或解除屏蔽，或启动新的提供者',
     'incident.drainsUnreadable':
@@ -77,18 +85,15 @@ export const registryMessages = defineMessages(
       '无法读取 Nacos 实例的更新列表（{problem}），已下线的实例可能会收到调用；{advice}',
     'incident.staticInstancesUnreadable':
       '无法读取静态实例列表（{problem}），提供者列表可能缺少它们；{advice}',
-    'incident.paused':
-      '“{by}”暂停了注册中心的推送，订阅者不会得知任何变更，新的订阅者也收不到列表；请恢复推送',
-    'incident.manyWithoutProvider': '另有 {count} 个服务有调用方但没有提供者',
     'change.setWeight': '将实例 {address} 的权重设为 {weight}',
     'change.resetWeight': '重置实例 {address} 的权重',
     'change.block': '屏蔽 {ip}',
     'change.unblock': '解除对 {ip} 的屏蔽',
     'change.pause': '暂停推送',
     'change.resume': '恢复推送',
-    'change.addInstance': '设置“{service}”的静态实例 {address}',
-    'change.removeInstance': '移除“{service}”的静态实例 {address}',
-    'change.setInstances': '设置“{service}”的静态实例',
+    'change.addInstance': '添加“{dataId}”的静态实例 {address}',
+    'change.removeInstance': '移除“{dataId}”的静态实例 {address}',
+    'change.setInstances': '设置“{name}”的静态实例',
     'incident.xdsRejected':
       '位于 {address} 的 xDS 客户端“{node}”拒绝了 {type} 更新，仍在使用之前的配置；请排除它报告的原因：{problem}',
     'change.drain': '对“{application}”的实例 {address} 摘流',

@@ -14,10 +14,10 @@ import {
   Loaded,
   IncidentNotices,
   Panel,
-  ReasonDialog,
   RecordTable,
   SearchField,
   useAnswer,
+  usePages,
   useServerNow,
   useTitle,
   useMessages,
@@ -31,6 +31,7 @@ import { Attributes } from './attributes.tsx'
 import { DrainButton, useActionColumn } from './drain.tsx'
 import { ResetWeightButton, WeightButton } from './overrides.tsx'
 import { pageMessages } from './page-messages.ts'
+import { ReleaseButton } from './release-button.tsx'
 import { keyOf, ServiceLink, type Service } from './service-name.tsx'
 import { ServiceTraffic } from './service-traffic.tsx'
 import { rowLimit } from './services-page.tsx'
@@ -46,7 +47,12 @@ function ServiceView({ name }: { readonly name: Service }): ReactNode {
   const { t } = useMessages(pageMessages)
   const { dataId } = name
   const [text, setText] = useState('')
-  const query = useAnswer(registry, 'service', { ...name, text, limit: rowLimit }, true)
+  const query = useAnswer(
+    registry,
+    'service',
+    { ...name, text, limit: rowLimit + 1, offset: 0 },
+    true,
+  )
   useTitle(labelOf(dataId, name))
   const isGone = query.error instanceof ApiError && query.error.status === 404
   return (
@@ -69,8 +75,8 @@ function ServiceView({ name }: { readonly name: Service }): ReactNode {
                 {text !== '' || Math.max(service.endpointCount, service.subscriberCount) > 20 ? (
                   <SearchField label={t('searchRows')} value={text} onChange={setText} />
                 ) : null}
-                <Endpoints service={service} />
-                <Subscribers service={service} />
+                <Endpoints service={service} text={text} />
+                <Subscribers service={service} text={text} />
               </>
             )}
           </Loaded>
@@ -85,23 +91,6 @@ function ServiceView({ name }: { readonly name: Service }): ReactNode {
 function isShownOnPage({ module, kind, values }: Incident, name: Service): boolean {
   const isOwn = values['dataId'] === labelOf(name.dataId, name) && kind !== 'noProvider'
   return module === registry.module && (isOwn || kind === 'paused')
-}
-
-function ReleaseButton({ name }: { readonly name: Service }): ReactNode {
-  const { t } = useMessages(pageMessages)
-  return (
-    <div className="toolbar">
-      <ReasonDialog
-        api={registry}
-        method="release"
-        request={{ ...name }}
-        action={t('release')}
-        title={t('releaseTitle')}
-      >
-        <p>{t('releaseHint')}</p>
-      </ReasonDialog>
-    </div>
-  )
 }
 
 function ServiceFacts({ service }: { readonly service: ServiceDetail }): ReactNode {
@@ -133,22 +122,33 @@ function withKeys<Row extends { readonly address: string }>(rows: readonly Row[]
   })
 }
 
-function Rows<Row extends { readonly address: string }>(props: {
-  readonly title: string
-  readonly columns: readonly Column<Row>[]
-  readonly rows: readonly Row[]
-}): ReactNode {
-  const { t } = useMessages(pageMessages)
-  const { title, columns, rows } = props
+interface ListProps {
+  readonly service: ServiceDetail
+  /** The filter. */
+  readonly text: string
+}
+
+function Rows<Row extends { readonly address: string }>(
+  props: ListProps & {
+    readonly title: string
+    readonly columns: readonly Column<Row>[]
+    readonly rowsOf: (service: ServiceDetail) => readonly Row[]
+  },
+): ReactNode {
+  const { title, columns, service, text } = props
+  const { dataId, namespace, group } = service
+  const { cursor: offset = 0, pager } = usePages<number>(text)
+  const request = { dataId, namespace, group, text, limit: rowLimit + 1, offset }
+  const rows = props.rowsOf(useAnswer(registry, 'service', request, true).data ?? service)
   return (
     <>
       <RecordTable
         label={title}
         columns={columns}
-        rows={withKeys(rows)}
+        rows={withKeys(rows.slice(0, rowLimit))}
         rowKey={({ key }) => key}
       />
-      {rows.length === rowLimit ? <p className="quiet">{t('cut', { count: rowLimit })}</p> : null}
+      {pager(rows.length > rowLimit ? offset + rowLimit : undefined)}
     </>
   )
 }
@@ -166,9 +166,9 @@ function EndpointActions({ application, address, ...endpoint }: Endpoint): React
   )
 }
 
-function Endpoints({ service }: { readonly service: ServiceDetail }): ReactNode {
+function Endpoints({ service, text }: ListProps): ReactNode {
   const { t, format } = useMessages(pageMessages)
-  const { endpoints, endpointCount, subscriberCount } = service
+  const { endpointCount, subscriberCount } = service
   const isUsed = subscriberCount > 0
   const now = useServerNow()
   const columns: readonly Column<Endpoint>[] = [
@@ -219,15 +219,21 @@ function Endpoints({ service }: { readonly service: ServiceDetail }): ReactNode 
           {isUsed ? <p>{t('startProvider')}</p> : null}
         </div>
       ) : (
-        <Rows title={title} columns={columns} rows={endpoints} />
+        <Rows
+          title={title}
+          columns={columns}
+          service={service}
+          text={text}
+          rowsOf={({ endpoints }) => endpoints}
+        />
       )}
     </Panel>
   )
 }
 
-function Subscribers({ service }: { readonly service: ServiceDetail }): ReactNode {
+function Subscribers({ service, text }: ListProps): ReactNode {
   const { t, format } = useMessages(pageMessages)
-  const { subscribers, subscriberCount, version } = service
+  const { subscriberCount, version } = service
   const { silentNodes = [] } = service as Partial<ServiceDetail>
   const columns: readonly Column<Subscriber>[] = [
     {
@@ -278,7 +284,13 @@ function Subscribers({ service }: { readonly service: ServiceDetail }): ReactNod
       {subscriberCount === 0 ? (
         <p className="quiet">{t('noSubscribers')}</p>
       ) : (
-        <Rows title={title} columns={columns} rows={subscribers} />
+        <Rows
+          title={title}
+          columns={columns}
+          service={service}
+          text={text}
+          rowsOf={({ subscribers }) => subscribers}
+        />
       )}
     </Panel>
   )

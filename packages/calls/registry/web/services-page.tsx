@@ -15,6 +15,7 @@ import {
   StillList,
   useAnswer,
   useMessages,
+  usePages,
   useServerNow,
   type Column,
   type PageProps,
@@ -29,7 +30,7 @@ import { pageMessages } from './page-messages.ts'
 import { keyOf, ServiceLink } from './service-name.tsx'
 import { AddInstanceButton, StaticInstances } from './static-instances.tsx'
 
-/** The number of rows that a page requests. The filter finds the others. */
+/** The number of rows on a page. A page requests one more, to learn whether another follows. */
 export const rowLimit = 200
 
 export function ServicesPage({ fields }: PageProps): ReactNode {
@@ -37,26 +38,37 @@ export function ServicesPage({ fields }: PageProps): ReactNode {
   const { namespace } = namespaceOf(fields)
   const { t } = useMessages(pageMessages)
   const columns = useServiceColumns()
-  const query = useAnswer(registry, 'services', { text, namespace, limit: rowLimit }, true)
+  const withoutProvider = fields['withoutProvider'] === 'yes' || undefined
+  const listKey = JSON.stringify([namespace, text, withoutProvider])
+  const { cursor: offset = 0, pager } = usePages<number>(listKey)
+  const request = { text, namespace, withoutProvider, limit: rowLimit + 1, offset }
+  const query = useAnswer(registry, 'services', request, true)
   return (
     <>
       <PageHead title={t('nav')} />
       <IncidentNotices fits={({ page }) => page === '/services'} />
       <Toolbar fields={fields} />
+      {withoutProvider && (
+        <p>
+          {t('onlyWithoutProvider')} <a href={linkTo('/services')}>{t('showAll')}</a>
+        </p>
+      )}
       <Loaded query={query}>
         {(services) =>
-          services.length > 0 ? (
-            <StillList key={`${namespace} ${text}`} rows={services} rowKey={keyOf}>
+          services.length + offset > 0 ? (
+            <StillList
+              key={`${listKey} ${offset} ${query.isPlaceholderData}`}
+              rows={services.slice(0, rowLimit)}
+              rowKey={keyOf}
+            >
               {(rows) => (
                 <>
                   <RecordTable label={t('nav')} columns={columns} rows={rows} rowKey={keyOf} />
-                  {services.length === rowLimit ? (
-                    <p className="quiet">{t('cut', { count: rowLimit })}</p>
-                  ) : null}
+                  {pager(services.length > rowLimit ? offset + rowLimit : undefined)}
                 </>
               )}
             </StillList>
-          ) : text === '' && namespace === '' ? (
+          ) : withoutProvider ? null : text === '' && namespace === '' ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
               <CodeSnippet code={serviceSnippet} />
             </EmptyState>

@@ -133,7 +133,7 @@ export function AddInstanceButton({ namespace }: { readonly namespace: string })
     <ReasonDialog
       api={registry}
       method="addInstance"
-      request={requestOf(texts)}
+      request={{ ...requestOf(texts), ifMatch: null }}
       action={t('addInstance')}
       title={t('addInstance')}
       isReady={Boolean(texts.dataId?.trim() && texts.address?.trim())}

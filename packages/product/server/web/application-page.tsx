@@ -13,6 +13,7 @@ import {
   Panel,
   useAnswer,
   useMessages,
+  usePages,
   type PageProps,
 } from '@settee/console/internal/web'
 import { Suspense, type ReactNode } from 'react'
@@ -22,6 +23,8 @@ import { InstancesPanel, VersionsPanel } from './instances-panel.tsx'
 import { pageMessages } from './page-messages.ts'
 import { StartupPanel } from './startup-panel.tsx'
 import { InstanceCounts, UnreadableNotices } from './status.tsx'
+
+const changesPerPage = 10
 
 export function ApplicationPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
@@ -88,13 +91,16 @@ function Summary({ view }: { readonly view: ApplicationStatus }): ReactNode {
 function ChangesPanel({ view }: { readonly view: ApplicationStatus }): ReactNode {
   const { t } = useMessages(pageMessages)
   const { application, namespace } = view
+  const { cursor: before, pager } = usePages<number>()
+  const request = { application, namespace, limit: changesPerPage + 1, before }
   return (
     <Panel title={t('changes')} aside={<a href={linkTo('/changes')}>{t('allChanges')}</a>}>
-      <Loaded query={useAnswer(applications, 'changes', { application, namespace })}>
+      <Loaded query={useAnswer(applications, 'changes', request, true)}>
         {({ items, unreadable }) => (
           <Suspense>
             <UnreadableNotices unreadable={unreadable} />
-            {items.length > 0 ? <ChangeTable changes={items} /> : null}
+            {items.length > 0 ? <ChangeTable changes={items.slice(0, changesPerPage)} /> : null}
+            {pager(items.length > changesPerPage ? items[changesPerPage - 1]!.id : undefined)}
             {items.length + unreadable.length === 0 ? (
               <p className="quiet">{t('noChanges')}</p>
             ) : null}

@@ -1,14 +1,26 @@
 /** The instances of an application, and its versions side by side. */
 import {
   Label,
+  Loaded,
   Panel,
   RecordTable,
   useMessages,
   useModuleMessage,
 } from '@settee/console/internal/web'
-import { useServerNow, type Column, type Tone } from '@settee/console/internal/web'
+import {
+  useAnswer,
+  usePages,
+  useServerNow,
+  type Column,
+  type Tone,
+} from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
-import type { ApplicationStatus, InstanceView } from '../src/application/api.ts'
+import {
+  instancePageSize,
+  type ApplicationStatus,
+  type InstanceView,
+} from '../src/application/api.ts'
+import { applications } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { InstanceCounts } from './status.tsx'
 
@@ -37,20 +49,39 @@ export function VersionsPanel({ view }: { readonly view: ApplicationStatus }): R
 
 export function InstancesPanel({ view }: { readonly view: ApplicationStatus }): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { instances, instanceCount: count, unreadable } = view
-  const columns = useColumns()
+  const { application, namespace, instanceCount: count, unreadable } = view
+  const { cursor: offset = 0, pager } = usePages<number>()
+  const nextOffset = offset + instancePageSize
   if (count === 0 && unreadable.length > 0) return null
   return (
-    <Panel
-      title={t('instances')}
-      aside={instances.length < count ? t('truncated', { shown: instances.length, count }) : count}
-    >
+    <Panel title={t('instances')} aside={count}>
       {count === 0 ? (
         <p className="quiet">{t('noInstances')}</p>
+      ) : offset === 0 ? (
+        <InstanceTable instances={view.instances} />
       ) : (
-        <RecordTable label={t('instances')} columns={columns} rows={instances} rowKey={idOf} />
+        <LaterInstances request={{ application, namespace, offset }} />
       )}
+      {pager(nextOffset < count ? nextOffset : undefined)}
     </Panel>
+  )
+}
+
+function LaterInstances(props: {
+  readonly request: {
+    readonly application: string
+    readonly namespace: string
+    readonly offset: number
+  }
+}): ReactNode {
+  const query = useAnswer(applications, 'instances', props.request)
+  return <Loaded query={query}>{({ instances }) => <InstanceTable instances={instances} />}</Loaded>
+}
+
+function InstanceTable({ instances }: Pick<ApplicationStatus, 'instances'>): ReactNode {
+  const { t } = useMessages(pageMessages)
+  return (
+    <RecordTable label={t('instances')} columns={useColumns()} rows={instances} rowKey={idOf} />
   )
 }
 
@@ -100,7 +131,7 @@ const tones: Readonly<Record<InstanceView['state'], Tone>> = {
 function State({ instance }: { readonly instance: InstanceView }): ReactNode {
   const { t } = useMessages(pageMessages)
   const translateMessage = useModuleMessage()
-  const { state, isDrained, notReadyReasons, reportProblem } = instance
+  const { state, isDrained, noCallsReason, notReadyReasons, reportProblem } = instance
   return (
     <span className="stacked">
       <span className="chips">
@@ -108,6 +139,7 @@ function State({ instance }: { readonly instance: InstanceView }): ReactNode {
           {t(`state.${state}`)}
         </Label>
         {isDrained ? <Label tone="waiting">{t('drained')}</Label> : null}
+        {noCallsReason && <Label tone="waiting">{t(noCallsReason)}</Label>}
       </span>
       {reportProblem === '' ? null : (
         <span className="error-text">{t('reportProblem', { problem: reportProblem })}</span>

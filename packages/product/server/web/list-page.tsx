@@ -23,7 +23,6 @@ import { applications } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { InstanceCounts, UnreadableNotices } from './status.tsx'
 
-const maxRows = 200
 const snippet = `import { createApp } from 'settee'
 
 await createApp({ name: 'stock', version: '1.4.0' }).run()`
@@ -81,11 +80,7 @@ function List(props: PageProps & { readonly all: readonly ApplicationRow[] }): R
       {rows.length === 0 ? (
         <EmptyState title={t('noMatch', { text: text || chosen.namespace })} />
       ) : (
-        <StillList
-          key={`${chosen.namespace} ${filterText}`}
-          rows={rows.slice(0, maxRows)}
-          rowKey={applicationLinkOf}
-        >
+        <StillList key={`${chosen.namespace} ${filterText}`} rows={rows} rowKey={applicationLinkOf}>
           {(shown) => (
             <RecordTable
               label={t('nav')}
@@ -96,9 +91,6 @@ function List(props: PageProps & { readonly all: readonly ApplicationRow[] }): R
           )}
         </StillList>
       )}
-      {rows.length > maxRows ? (
-        <p className="quiet">{t('truncated', { shown: maxRows, count: rows.length })}</p>
-      ) : null}
     </>
   )
 }

@@ -3,6 +3,7 @@ import type { Provider, RegisteredApplication, ServiceSummary } from '../api.ts'
 import { addressOf, instanceAddressOf } from '../core/drains.ts'
 import type { OverrideTable } from '../core/overrides.ts'
 import type { Datum, Publisher } from '../core/registry.ts'
+import { defaultWeight, parseEndpoint, weightOf } from '../protocol/endpoint.ts'
 import { defaultZone } from '../protocol/messages.ts'
 import { serviceNameOf } from '../protocol/names.ts'
 import { isServing } from './providers.ts'
@@ -11,7 +12,7 @@ import { labelOf } from './scope.ts'
 
 interface Registrations {
   /** By address. */
-  readonly providers: Map<string, Provider & { readonly lastProviderOf: string[] }>
+  readonly providers: Map<string, Provider & { readonly lastProviderOf: string[]; weight: number }>
   readonly served: Set<ServiceSummary>
   readonly called: Set<ServiceSummary>
 }
@@ -43,7 +44,9 @@ export function listApplications(
         const address = instanceAddressOf(url)
         if (!providers.has(address))
           providers.set(address, describeProvider(publisher, url, overrides))
-        if (address === lastAddress) providers.get(address)!.lastProviderOf.push(label)
+        const provider = providers.get(address)!
+        provider.weight = Math.max(provider.weight, weightAt(publisher, address))
+        if (address === lastAddress) provider.lastProviderOf.push(label)
       }
     }
   }
@@ -65,6 +68,13 @@ function findLastAddress({ publishers }: Datum): string | undefined {
   return [...addresses][0]
 }
 
+/** Returns the weight that callers receive for the endpoint of a publication. */
+function weightAt({ dataList }: Publisher, address: string): number {
+  const { data } = dataList.find((one) => instanceAddressOf(one.data) === address)!
+  const endpoint = /weight=/i.test(data) ? parseEndpoint(data) : undefined
+  return endpoint === undefined ? defaultWeight : weightOf(endpoint)
+}
+
 const labelPrefix = 'label.'
 
 function describeProvider(publisher: Publisher, url: string, overrides: OverrideTable) {
@@ -84,6 +94,8 @@ function describeProvider(publisher: Publisher, url: string, overrides: Override
     isKept,
     isDrained: overrides.isDrained(register),
     isBlocked: overrides.isBlocked(url),
+    weightOverride: overrides.findWeight(register, url) ?? null,
+    weight: 0,
     lastProviderOf: [] as string[],
   }
 }

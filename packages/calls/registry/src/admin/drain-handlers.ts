@@ -6,7 +6,7 @@ import { registryError } from '../errors.ts'
 import type { OperatorState } from '../server/operator-state.ts'
 import type { RegistryServer } from '../server/server.ts'
 import { append, describeProvider, guardServices, isProvider, markRegistered } from './providers.ts'
-import { providerNameOf, requireProvider } from './providers.ts'
+import { providerNameOf, requireProvider, undoFor } from './providers.ts'
 
 type Handlers = Pick<ApiHandlers<typeof registryApi.methods>, 'drains' | 'drain' | 'undrain'>
 
@@ -52,7 +52,7 @@ export function createDrainHandlers(
       })
       call.describe({
         message: `undrained ${subject}`,
-        undo: { method: 'drain', request: { ...name } },
+        ...undoFor(data, 'drain', name),
       })
       return name
     },

@@ -32,10 +32,13 @@ export function findMissingProviders(data: Data): readonly RegistryIncident[] {
   const incidents = services.slice(0, maxMissingIncidents).map(explainMissingProvider)
   const count = services.length - maxMissingIncidents
   if (count <= 0) return incidents
-  const message = `${count} more services have callers but no provider; see settee registry list`
+  const message = `${count} more services have callers but no provider; see settee registry list --without-provider`
   const since = services[maxMissingIncidents]!.changedAt
   const [id, kind] = ['registry:more:noProvider', 'manyWithoutProvider']
-  return [...incidents, { id, kind, message, values: { count }, since, page: '/services' }]
+  return [
+    ...incidents,
+    { id, kind, message, values: { count }, since, page: '/services?withoutProvider=yes' },
+  ]
 }
 
 function explainMissingProvider(datum: Datum): RegistryIncident {

@@ -5,7 +5,12 @@ import type { CheckedInstance, registryApi } from '../api.ts'
 import { instanceAddressOf } from '../core/drains.ts'
 import { badOption, registryError } from '../errors.ts'
 import type { Target } from '../health/checker.ts'
-import { describeMistake, instanceEntries, type StaticInstance } from '../health/instance.ts'
+import {
+  describeMistake,
+  instanceEntries,
+  knownFieldsOf,
+  type StaticInstance,
+} from '../health/instance.ts'
 import { dataInfoIdOf } from '../protocol/messages.ts'
 import { createServiceName, dataInfoOf } from '../protocol/names.ts'
 import type { OperatorState } from '../server/operator-state.ts'
@@ -31,16 +36,20 @@ export function createInstanceHandlers(
     async addInstance({ dataId, namespace, group, ...instance }, call) {
       checkInstance(instance)
       const service = createServiceName(dataId, group, namespace)
-      const before = await staticInstances.add(service, instance, call)
+      await staticInstances.replace(service, call, ({ instances }) => {
+        const address = instanceAddressOf(instance.address)
+        if (instances.every((one) => instanceAddressOf(one.address) !== address))
+          return [...instances, instance]
+        const message = `${quoteService(service)} already has a static instance at "${address}"; remove it first, or change it with settee apply`
+        throw registryError('SETTEE_REGISTRY_CHANGE_REFUSED', message)
+      })
       const scope = { dataId, namespace: service.namespace, group: service.group }
       call.describe({
-        message: `set the static instance ${instance.address} of ${quoteService(service)}`,
-        ...differenceOf(compare(before ? [before] : [], [instance])),
-        undo: before
-          ? { method: 'addInstance', request: { ...scope, ...knownFieldsOf(before) } }
-          : { method: 'removeInstance', request: { ...scope, address: instance.address } },
+        message: `added the static instance ${instance.address} of ${quoteService(service)}`,
+        ...differenceOf(compare([], [instance])),
+        undo: { method: 'removeInstance', request: { ...scope, address: instance.address } },
       })
-      return { wasReplaced: before !== undefined }
+      return {}
     },
     async removeInstance({ address, ...request }, call) {
       const service = nameOfRequest(request)
@@ -67,11 +76,16 @@ export function createInstanceHandlers(
       const { before, after, version } = result
       const changes = compare(before, after)
       const oldValues = { ...values, instances: before.map(knownFieldsOf) }
-      call.describe({
-        message: `set the static instances of ${quoteService(service)}`,
-        ...differenceOf(changes),
-        undo: { method: 'setInstances', request: { name, values: oldValues, ifVersion: version } },
-      })
+      const subject = `the static instances of ${quoteService(service)}`
+      call.describe(
+        changes.length === 0
+          ? { message: `left ${subject} unchanged` }
+          : {
+              message: `set ${subject}`,
+              ...differenceOf(changes),
+              undo: { method: 'setInstances', request: { name, values: oldValues } },
+            },
+      )
       return { version, changes }
     },
   }
@@ -91,12 +105,6 @@ function describeTarget({ data, overrides }: RegistryServer, target: Target): Ch
     listing = overrides.isDrained(publisher.register) ? 'drained' : 'blocked'
   const { name: dataId, namespace, group } = service
   return { dataId, namespace, group, ...knownFieldsOf(instance), state, since, lastError, listing }
-}
-
-/** Omits the fields that a newer release has stored, because a request must not have them. */
-function knownFieldsOf(instance: StaticInstance): StaticInstance {
-  const fields = Object.keys(instanceEntries) as (keyof StaticInstance)[]
-  return Object.fromEntries(fields.map((field) => [field, instance[field]])) as never
 }
 
 function compare(before: readonly StaticInstance[], after: readonly StaticInstance[]): KeyChange[] {

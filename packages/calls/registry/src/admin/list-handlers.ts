@@ -1,14 +1,15 @@
 /** The handlers that list services, and the one that ends mass-offline protection. */
 import { bootError, type ApiHandlers, type AppContext } from '@settee/boot/internal'
+import { several } from '@settee/kit/internal'
 import type { registryApi, ServiceDetail, ServiceRequest, ServiceSummary } from '../api.ts'
+import { addressOf } from '../core/drains.ts'
 import { isSameService } from '../health/static-instances.ts'
 import { serviceNameOf } from '../protocol/names.ts'
 import type { RegistryServer } from '../server/server.ts'
 import { listApplications } from './applications.ts'
 import { askPeers } from './peer-subscribers.ts'
-import { readApplication } from './providers.ts'
+import { listNames, readApplication } from './providers.ts'
 import { byName, describeEndpoints, keyOf, listSubscribers, summarize } from './read-model.ts'
-import { labelOf } from './scope.ts'
 import { findServices, matching, nameOfRequest, quoteService } from './service-names.ts'
 import { serviceNotFound } from './service-names.ts'
 
@@ -24,12 +25,13 @@ const largeRefreshMs = 5000
 
 export function createListHandlers(ctx: Context, server: RegistryServer): Handlers {
   return {
-    async services({ text = '', limit, ...scope }) {
+    async services({ text = '', withoutProvider, limit = Infinity, offset, ...scope }) {
       const [isInScope, lowerCaseText] = [matching(scope), text.trim().toLowerCase()]
       return (await listServices(ctx, server))
         .filter((one) => isInScope(nameOfRequest(one)))
         .filter(({ dataId, group }) => `${dataId} ${group}`.toLowerCase().includes(lowerCaseText))
-        .slice(0, limit)
+        .filter(({ endpointCount }) => !withoutProvider || endpointCount === 0)
+        .slice(offset, offset + limit)
     },
     async totals() {
       const services = await listServices(ctx, server)
@@ -47,20 +49,25 @@ export function createListHandlers(ctx: Context, server: RegistryServer): Handle
     applications: ({ application }) =>
       listApplications(server, application && readApplication(application)),
     release(request, { describe }) {
-      const names = findServices(server.data, request).map(serviceNameOf)
+      const found = findServices(server.data, request)
+      const [[datum], names] = [found, found.map(serviceNameOf)]
       const [service = nameOfRequest(request)] = names
       if (names.length > 1 && !isSameService(service, nameOfRequest(request))) {
         const message = `several services have this name: ${names.map(quoteService).join(', ')}; give --namespace and --group`
         throw bootError('SETTEE_HTTP_BAD_REQUEST', message)
       }
+      const addresses = [...(datum?.publishers.values() ?? [])]
+        .filter(({ isKept }) => isKept)
+        .flatMap(({ register }) => register.dataList.map(({ data }) => addressOf(data)))
+        .toSorted()
       const releasedCount = server.release(service.name, service.namespace, service.group)
       if (releasedCount === 0) {
         const message = `mass-offline protection keeps no endpoint of ${quoteService(service)}; see settee incidents`
         throw bootError('SETTEE_HTTP_NOT_FOUND', message)
       }
       describe({
-        message: `removed the protected endpoints of ${quoteService(service)}`,
-        before: `${labelOf(service.name, service)}: ${releasedCount}`,
+        message: `removed ${several(releasedCount, 'lost endpoint')} of ${quoteService(service)}`,
+        before: listNames(addresses),
       })
       return { releasedCount }
     },
@@ -101,9 +108,10 @@ async function describeService(
   request: ServiceRequest & {
     readonly text?: string | undefined
     readonly limit?: number | undefined
+    readonly offset: number
   },
 ): Promise<ServiceDetail> {
-  const { dataId, text = '', limit = Infinity } = request
+  const { dataId, text = '', limit = Infinity, offset } = request
   const [datum] = findServices(data, request)
   const { namespace, group } = datum ? serviceNameOf(datum) : nameOfRequest(request)
   const peers = await askPeers(ctx, { dataId, namespace, group })
@@ -121,17 +129,15 @@ async function describeService(
     ...summary,
     subscriberCount: subscribers.length,
     endpoints: [...(datum?.publishers.values() ?? [])]
-      .values()
       .flatMap((publisher) => describeEndpoints(publisher, overrides))
       .filter(isWanted)
-      .take(limit)
-      .toArray()
       // A change of an endpoint must not move its row.
-      .toSorted((one, other) => (one.address < other.address ? -1 : 1)),
+      .toSorted((one, other) => (one.address < other.address ? -1 : 1))
+      .slice(offset, offset + limit),
     subscribers: subscribers
       .filter(isWanted)
       .toSorted((one, other) => Number(one.isUpToDate) - Number(other.isUpToDate))
-      .slice(0, limit),
+      .slice(offset, offset + limit),
     silentNodes: peers.silentNodes,
     namesakes: findServices(data, { dataId })
       .filter((one) => one !== datum)

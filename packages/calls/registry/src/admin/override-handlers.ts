@@ -3,13 +3,20 @@ import { isIP } from 'node:net'
 import { bootError, type ApiCall, type ApiHandlers } from '@settee/boot/internal'
 import type { Clock } from '@settee/kit/internal'
 import type { registryApi } from '../api.ts'
-import { canonicalIpOf, OverrideTable } from '../core/overrides.ts'
+import { OverrideTable } from '../core/overrides.ts'
 import type { Publisher } from '../core/registry.ts'
 import { registryError } from '../errors.ts'
+import { canonicalIpOf } from '../protocol/endpoint.ts'
 import type { OperatorState, OverrideDocument } from '../server/operator-state.ts'
 import type { RegistryServer } from '../server/server.ts'
 import { append, describeProvider, guardServices, isProvider, markRegistered } from './providers.ts'
-import { providerNameOf, publishersOf, requireProvider } from './providers.ts'
+import {
+  forceToRemove,
+  providerNameOf,
+  publishersOf,
+  requireProvider,
+  undoFor,
+} from './providers.ts'
 
 type Handlers<Names extends keyof typeof registryApi.methods> = Pick<
   ApiHandlers<typeof registryApi.methods>,
@@ -86,10 +93,9 @@ function createWeightHandlers(context: Context): Handlers<'setWeight' | 'resetWe
         message: `set the weight of ${subject} to ${weight}`,
         before: String(before ?? ''),
         after: String(weight),
-        undo:
-          before === undefined
-            ? { method: 'resetWeight', request: { ...name } }
-            : { method: 'setWeight', request: { ...name, weight: before } },
+        ...(before === undefined
+          ? { undo: { method: 'resetWeight', request: { ...name } } }
+          : before !== weight && undoFor(data, 'setWeight', { ...name, weight: before })),
       })
       return { ...name, weight, unserved }
     },
@@ -103,8 +109,11 @@ function createWeightHandlers(context: Context): Handlers<'setWeight' | 'resetWe
         weight = stored.weight
         return { weights: weights.filter((one) => one !== stored) }
       })
-      const undo = { method: 'setWeight', request: { ...name, weight } }
-      call.describe({ message: `reset the weight of ${subject}`, before: String(weight), undo })
+      call.describe({
+        message: `reset the weight of ${subject}`,
+        before: String(weight),
+        ...undoFor(data, 'setWeight', { ...name, weight }),
+      })
       return name
     },
   }
@@ -118,8 +127,7 @@ function createBlockHandlers({ data, update, authorOf }: Context): Handlers<'blo
         throw bootError('SETTEE_HTTP_BAD_REQUEST', message)
       }
       const ip = canonicalIpOf(text)
-      const table = new OverrideTable({ blockedIps: [ip] })
-      const isAffected = ({ register }: Publisher): boolean => table.isOmitted(register)
+      const isAffected = isAt(ip)
       let unserved: readonly string[] = []
       await update(call, ({ blocks }) => {
         if (blocks.some((one) => one.ip === ip)) throw refused(`${ip} is already blocked`)
@@ -136,10 +144,16 @@ function createBlockHandlers({ data, update, authorOf }: Context): Handlers<'blo
         if (blocks.every((one) => one.ip !== ip)) throw notFound(`"${text}" is not blocked`)
         return { blocks: blocks.filter((one) => one.ip !== ip) }
       })
-      call.describe({ message: `unblocked ${ip}`, undo: { method: 'block', request: { ip } } })
+      const undo = { method: 'block', request: { ip, ...forceToRemove(data, isAt(ip)) } }
+      call.describe({ message: `unblocked ${ip}`, undo })
       return { ip }
     },
   }
+}
+
+function isAt(ip: string): (publisher: Publisher) => boolean {
+  const table = new OverrideTable({ blockedIps: [ip] })
+  return ({ register }) => table.isOmitted(register)
 }
 
 function refused(message: string): Error {

@@ -1,5 +1,5 @@
 /** The checks that drains, weights and blocks share. */
-import { bootError } from '@settee/boot/internal'
+import { bootError, type Difference } from '@settee/boot/internal'
 import {
   applicationsOf,
   instanceAddressOf,
@@ -86,6 +86,29 @@ export function isServing({ isKept, isDrained, dataList }: Publisher): boolean {
 }
 
 /**
+ * Returns the `force` field of the request that takes calls away from these publications again. A
+ * revert restores the earlier state even if a service had no other provider in it.
+ */
+export function forceToRemove(
+  data: Data,
+  isRemoved: (publisher: Publisher) => boolean,
+): { force?: true } {
+  const unserved = guardServices(data, isRemoved, { subject: '', verb: '', force: true })
+  return unserved.length === 0 ? {} : { force: true }
+}
+
+/** Returns the call that repeats a change of an instance, unless the instance is not registered. */
+export function undoFor(
+  data: Data,
+  method: string,
+  request: ProviderName & { readonly weight?: number },
+): Pick<Difference, 'undo'> {
+  if (!markRegistered(data, [request])[0]!.isRegistered) return {}
+  const force = (request.weight ?? 0) === 0 && forceToRemove(data, requireProvider(data, request))
+  return { undo: { method, request: { ...request, ...force } } }
+}
+
+/**
  * Returns the services that are left without a provider if `isRemoved` publications get no calls.
  * @throws SETTEE_REGISTRY_LAST_PROVIDER if there are any, unless `force` is set.
  */
@@ -112,7 +135,7 @@ export function append<Entry>(entries: readonly Entry[], entry: Entry, advice: s
   throw registryError('SETTEE_REGISTRY_LIMIT', `${maxEntries} ${advice}`)
 }
 
-function listNames(names: readonly string[]): string {
+export function listNames(names: readonly string[]): string {
   const omittedCount = names.length - maxNamesInMessage
   const shownNames = names.slice(0, maxNamesInMessage).join(', ')
   return omittedCount > 0 ? `${shownNames} and ${omittedCount} more` : shownNames

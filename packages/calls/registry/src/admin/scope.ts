@@ -8,6 +8,13 @@ interface Scope {
   readonly group: string
 }
 
+/** Fills in the defaults, because a list request without these fields matches every service. */
+export function scopeOfRequest(request: {
+  readonly [Field in keyof Scope]?: string | undefined
+}): Scope {
+  return { namespace: request.namespace || defaultNamespace, group: request.group || defaultGroup }
+}
+
 /** Returns those of the two fields that are not the default. */
 export function scopeOf({ namespace, group }: Scope): Record<string, string> {
   return {

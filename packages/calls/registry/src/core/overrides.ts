@@ -1,5 +1,5 @@
 /** Applies an operator's drains, weights and blocks to publications. */
-import { parseEndpoint } from '../protocol/endpoint.ts'
+import { canonicalIpOf, parseEndpoint } from '../protocol/endpoint.ts'
 import type { DataBox, PublisherRegister } from '../protocol/messages.ts'
 import {
   addressOf,
@@ -84,14 +84,6 @@ export class OverrideTable {
     if (weights.every((weight) => weight === undefined)) return dataList
     return dataList.map(({ data }, i) => ({ data: withWeight(data, weights[i]) }))
   }
-}
-
-/** Returns the one spelling of an IPv6 address, and any other text unchanged. */
-export function canonicalIpOf(host: string): string {
-  const ip = host.replace(/^::ffff:(?=\d+\.)/i, '')
-  return (
-    (/^[\da-f]*:[\da-f]*:/i.test(ip) && URL.parse(`http://[${ip}]`)?.hostname.slice(1, -1)) || ip
-  )
 }
 
 /** Leaves the other parameters as they are, because Java clients do not decode them. */

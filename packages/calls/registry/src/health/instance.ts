@@ -81,6 +81,12 @@ export const instanceEntries = {
   unhealthyAfter: integer('Failed checks in a row that remove it from the list.', 1, 100, 3),
 }
 
+/** Omits the fields that a newer release has stored, because a request must not have them. */
+export function knownFieldsOf(instance: StaticInstance): StaticInstance {
+  const fields = Object.keys(instanceEntries) as (keyof StaticInstance)[]
+  return Object.fromEntries(fields.map((field) => [field, instance[field]])) as never
+}
+
 /** Returns the reason for refusing an operator's instance, such as a field without an effect. */
 export function describeMistake(instance: StaticInstance): string | undefined {
   const { address, check, checkPath, checkPort, metadata } = instance

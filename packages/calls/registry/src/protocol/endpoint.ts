@@ -15,7 +15,7 @@ export interface EndpointUrl {
   readonly metadata: Readonly<Record<string, string>>
 }
 
-const defaultWeight = 100
+export const defaultWeight = 100
 const urlPattern =
   /^(?:([a-z][\w+.-]*):\/\/)?(?:\[([\da-f:.]+)\]|([^\s:/?#@[\]]+)):(\d{1,5})(\/[^?]*)?(?:\?(.*))?$/is
 
@@ -51,4 +51,12 @@ export function plainHostOf(host: string): string {
 export function weightOf({ metadata }: EndpointUrl): number {
   const text = [metadata['weight'], metadata['_WEIGHT']].find((one) => /^\d{1,9}$/.test(one ?? ''))
   return text === undefined ? defaultWeight : Number(text)
+}
+
+/** Returns the one spelling of an IPv6 address, and any other text unchanged. */
+export function canonicalIpOf(host: string): string {
+  const ip = host.replace(/^::ffff:(?=\d+\.)/i, '')
+  return (
+    (/^[\da-f]*:[\da-f]*:/i.test(ip) && URL.parse(`http://[${ip}]`)?.hostname.slice(1, -1)) || ip
+  )
 }

@@ -43,6 +43,8 @@ export const InstanceView = v.object({
   /** Why the last report of the instance was refused; otherwise empty. */
   reportProblem: string,
   isDrained: v.boolean(),
+  /** Set if it provides services, but gets no calls because of a block or the weight 0. */
+  noCallsReason: v.optional(v.picklist(['blocked', 'weightless'])),
   /** By the clock of the control plane; null if the instance does not report it. */
   startedAt: v.nullable(number),
   /** How long the start took; null if the instance has not reported its start. */
@@ -86,7 +88,7 @@ export const ApplicationStatus = v.object({
   ...summaryFields,
   /** The other namespaces in which an application has this name. */
   otherNamespaces: v.array(string),
-  /** Up to 500 instances. Those that are not ready come first. */
+  /** One page of the instances. Those that are not ready come first. */
   instances: v.array(InstanceView),
   /** The incidents that the instances report. */
   incidents: v.array(Incident),
@@ -111,7 +113,11 @@ export const ApplicationDetail = v.object({
 })
 export type ApplicationDetail = ShownBy<typeof ApplicationDetail>
 
-const { text } = requestFields
+/** The number of instances in one response. */
+export const instancePageSize = 200
+
+const { text, whole } = requestFields
+const offset = v.optional(whole('Number of instances to skip; up to 200 are shown.'), 0)
 const applicationFields = {
   application: text('Name of the application, such as stock.', 1024),
   namespace: v.optional(
@@ -129,13 +135,13 @@ export const applicationApi = defineContract('settee.Application', {
   show: method({
     http: 'GET /applications/:application',
     summary: 'Show the instances, traffic, contracts, consumers and jobs of an application.',
-    request: v.object(applicationFields),
+    request: v.object({ ...applicationFields, offset }),
     response: ApplicationDetail,
   }),
   instances: method({
     http: 'GET /applications/:application/instances',
     summary: 'List the instances of an application, and the incidents that they report.',
-    request: v.object(applicationFields),
+    request: v.object({ ...applicationFields, offset }),
     response: ApplicationStatus,
   }),
   startup: method({

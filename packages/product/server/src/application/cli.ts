@@ -22,11 +22,12 @@ export const cli: ModuleCli<typeof applicationApi.methods> = {
         paragraphs(renderApplications(items), renderUnreadable(unreadable)),
     },
     show: {
-      render: (view) =>
-        paragraphs(renderStatus(view), renderWork(view), renderUnreadable(view.unreadable)),
+      render: (view, { offset }) =>
+        paragraphs(renderStatus(view, offset), renderWork(view), renderUnreadable(view.unreadable)),
     },
     instances: {
-      render: (view) => paragraphs(renderStatus(view), renderUnreadable(view.unreadable)),
+      render: (view, { offset }) =>
+        paragraphs(renderStatus(view, offset), renderUnreadable(view.unreadable)),
     },
     startup: {
       render: ({ instance, durationMs, stages }) =>
@@ -53,7 +54,7 @@ export const cli: ModuleCli<typeof applicationApi.methods> = {
         ),
     },
     changes: {
-      render: ({ items, unreadable }) =>
+      render: ({ items, unreadable }, { limit }) =>
         paragraphs(
           renderTable(items, {
             columns: {
@@ -65,6 +66,7 @@ export const cli: ModuleCli<typeof applicationApi.methods> = {
             },
             empty: 'No changes.',
           }),
+          items.length === limit && `For older changes, add --before ${items.at(-1)!.id}.`,
           renderUnreadable(unreadable),
         ),
     },
@@ -125,9 +127,12 @@ function formatTraffic(traffic: NonNullable<ApplicationRow['traffic']>): string 
   return `${rate}/min, ${percent} % failed, p99 ${formatMs(p99Ms)}`
 }
 
-function renderStatus(view: ApplicationStatus & Partial<ApplicationDetail>): string {
+function renderStatus(
+  view: ApplicationStatus & Partial<ApplicationDetail>,
+  offset: number,
+): string {
   const { application, namespace, versions, instances, traffic, settings } = view
-  const omittedCount = view.instanceCount - instances.length
+  const nextOffset = offset + instances.length
   return paragraphs(
     renderFields({
       application,
@@ -151,7 +156,7 @@ function renderStatus(view: ApplicationStatus & Partial<ApplicationDetail>): str
       }),
     ),
     section('Instances', renderInstances(instances)),
-    omittedCount > 0 && `${omittedCount} more not shown.`,
+    nextOffset < view.instanceCount && `For more instances, add --offset ${nextOffset}.`,
   )
 }
 
@@ -159,7 +164,10 @@ function renderInstances(instances: readonly InstanceView[]): string {
   return renderTable(instances, {
     columns: {
       address: (one) => one.address,
-      state: (one) => stateLabels[one.state] + (one.isDrained ? ', drained' : ''),
+      state: (one) =>
+        stateLabels[one.state] +
+        (one.isDrained ? ', drained' : '') +
+        (one.noCallsReason ? ', gets no calls' : ''),
       version: (one) => one.version,
       started: (one) => formatInstant(one.startedAt),
       id: (one) => (one.id === one.address ? null : one.id),

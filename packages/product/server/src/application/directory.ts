@@ -11,7 +11,6 @@ import { countInstances, groupByVersion, joinInstances } from './instances.ts'
 import type { Sources } from './sources.ts'
 
 const defaultNamespace = 'default'
-const maxListedInstances = 500
 
 export interface Application {
   readonly application: string
@@ -103,7 +102,7 @@ export function describeStatus({
     ...countInstances(instances),
     versions: groupByVersion(instances),
     incidentCount: incidents.length,
-    instances: instances.slice(0, maxListedInstances),
+    instances,
     incidents,
   }
 }

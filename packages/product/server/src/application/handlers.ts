@@ -10,7 +10,12 @@ import { settingsGroup } from '@settee/config/internal/api'
 import { nearestOf } from '@settee/kit/internal'
 import { applicationsOfGroup, isGroupOf } from '@settee/mq/internal/api'
 import type { ServiceMap } from '@settee/observe/internal/api'
-import type { applicationApi, ApplicationRow, ApplicationStatus } from './api.ts'
+import {
+  instancePageSize,
+  type applicationApi,
+  type ApplicationRow,
+  type ApplicationStatus,
+} from './api.ts'
 import { describeStatus, Directory, type Application } from './directory.ts'
 import { Sources } from './sources.ts'
 
@@ -41,9 +46,9 @@ export function createHandlers(ctx: AppContext): Handlers {
     },
     async instances(request) {
       const { sources, directory, found } = await lookUp(request)
-      return statusOf(found, directory, sources)
+      return statusOf(found, directory, sources, request.offset)
     },
-    async show({ application, namespace }) {
+    async show({ application, namespace, offset }) {
       const sources = new Sources(ctx)
       const { directory, map } = await readAll(sources)
       const found = directory.find(application, namespace)
@@ -56,7 +61,7 @@ export function createHandlers(ctx: AppContext): Handlers {
       // If a module cannot be read, the application may exist.
       if (sources.unreadable.length === 0) requireKnown(directory, found)
       return {
-        ...statusOf(found, directory, sources),
+        ...statusOf(found, directory, sources, offset),
         traffic: trafficOf(map, application),
         ...work,
         limits:
@@ -116,10 +121,17 @@ async function readWork(sources: Sources, { registered }: Directory, { applicati
   }
 }
 
-function statusOf(found: Application, directory: Directory, sources: Sources): ApplicationStatus {
+function statusOf(
+  found: Application,
+  directory: Directory,
+  sources: Sources,
+  offset: number,
+): ApplicationStatus {
   const namespaces = directory.namespacesOf(found.application)
   const otherNamespaces = namespaces.filter((namespace) => namespace !== found.namespace)
-  return { ...describeStatus(found), otherNamespaces, unreadable: sources.unreadable }
+  const status = describeStatus(found)
+  const instances = status.instances.slice(offset, offset + instancePageSize)
+  return { ...status, instances, otherNamespaces, unreadable: sources.unreadable }
 }
 
 function trafficOf(map: ServiceMap | null, application: string): ApplicationRow['traffic'] {

@@ -74,6 +74,7 @@ function describeProcess(process: ConnectedInstance, provider?: Provider): Insta
     notReadyReasons,
     reportProblem: statusProblem,
     isDrained: provider?.isDrained ?? false,
+    ...findNoCallsReason(provider),
     startedAt: status?.startedAt ?? null,
     startupMs: status?.startup?.durationMs ?? null,
   }
@@ -91,9 +92,15 @@ function describeProvider(provider: Provider): InstanceView {
     notReadyReasons: [],
     reportProblem: '',
     isDrained,
+    ...findNoCallsReason(provider),
     startedAt: null,
     startupMs: null,
   }
+}
+
+function findNoCallsReason(provider?: Provider): Pick<InstanceView, 'noCallsReason'> {
+  if (provider?.isBlocked) return { noCallsReason: 'blocked' }
+  return provider?.weight === 0 ? { noCallsReason: 'weightless' } : {}
 }
 
 function isNotReady({ state }: InstanceView): boolean {
