@@ -5,9 +5,15 @@ import { parseCondition } from '../core/condition.ts'
 import { muteAt } from '../core/mutes.ts'
 import { badAlert } from '../errors.ts'
 import type { Alerter } from '../alerts/alerter.ts'
-import type { alertsApi, CheckedRule, Mute, Rule } from '../alerts/api.ts'
+import {
+  silenceNameOf,
+  withoutSeriesCount,
+  type alertsApi,
+  type Mute,
+  type Rule,
+} from '../alerts/api.ts'
 import { defaultRules } from '../alerts/default-rules.ts'
-import { incidentRule, withCurrentNames, withFormerNames } from '../alerts/former-names.ts'
+import { toStoredName, withCurrentNames } from '../alerts/former-names.ts'
 import { withCurrentMetric } from '../alerts/renamed-metrics.ts'
 
 /** The maximum number of rules. The same limit applies separately to mutes. */
@@ -38,7 +44,7 @@ export function createAlertHandlers(
     quiets: () => alerter.mutes,
     webhooks: () => alerter.webhooks,
     async set(written, { describe }) {
-      const rule = checkRule({ ...written, name: toStoredName(alerter, written.name) })
+      const rule = checkRule({ ...written, name: toStoredName(alerter.rules, written.name) })
       describe({
         message: `set the rule "${withCurrentNames(rule.name)}"`,
         ...(await putRule(alerter, rule.name, rule)),
@@ -48,22 +54,20 @@ export function createAlertHandlers(
     async remove({ name }, { describe }) {
       describe({
         message: `removed the rule "${withCurrentNames(name)}"`,
-        ...(await putRule(alerter, toStoredName(alerter, name))),
+        ...(await putRule(alerter, toStoredName(alerter.rules, name))),
       })
       return alerter.rules
     },
     async quiet(mute, { describe }) {
       describe({
         message: `set the recurring mute "${mute.name}"`,
-        ...(await putMute(mute.name, { ...mute, match: toStoredName(alerter, mute.match) })),
+        ...(await putMute(mute.name, { ...mute, match: toStoredName(alerter.rules, mute.match) })),
       })
       return alerter.mutes
     },
     async silence({ match: written, until }, { describe }) {
-      const match = toStoredName(alerter, written)
-      // A silence is named after its matcher. A matcher is not a valid name for a recurring mute,
-      // so a silence never replaces a recurring mute.
-      const name = match === '*' || match.includes('=') ? match : `alertname=${match}`
+      const match = toStoredName(alerter.rules, written)
+      const name = silenceNameOf(match)
       if (name !== match) findRowToReplace('rules', alerter.rules, match, undefined)
       const silence = { name, match: name, endsAt: parseEnd(until, clock.now()) }
       describe({ message: `silenced "${written}"`, ...(await putMute(name, silence)) })
@@ -71,7 +75,7 @@ export function createAlertHandlers(
     },
     async unquiet({ name }, { describe }) {
       const isStored = alerter.mutes.some((mute) => mute.name === name)
-      const difference = await putMute(isStored ? name : toStoredName(alerter, name))
+      const difference = await putMute(isStored ? name : toStoredName(alerter.rules, name))
       describe({ message: `removed the mute "${name}"`, ...difference })
       return alerter.mutes
     },
@@ -117,12 +121,6 @@ function findRowToReplace<Row extends { readonly name: string }>(
   return undefined
 }
 
-/** Lets a name or a matcher use the built-in rule's current name, unless a user's rule has it. */
-function toStoredName({ rules }: Alerter, text: string): string {
-  const isTaken = rules.some(({ name }) => name === incidentRule.current)
-  return isTaken || !text.includes(incidentRule.current) ? text : withFormerNames(text)
-}
-
 /** Reverting an old change may pass a metric's former name. */
 function checkRule(written: Rule): Rule {
   parseCondition(written.condition)
@@ -150,11 +148,8 @@ function toApiCall(mute: Mute): NonNullable<Difference['undo']> {
   return {
     method: 'silence',
     request: { match: mute.match, until: new Date(mute.endsAt).toISOString() },
+    expiresAt: mute.endsAt,
   }
-}
-
-function withoutSeriesCount({ seriesCount: _count, ...rule }: CheckedRule): Rule {
-  return rule
 }
 
 function formatFields(row: Readonly<Record<string, unknown>> = {}): string {

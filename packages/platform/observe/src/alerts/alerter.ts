@@ -70,8 +70,9 @@ export class Alerter {
 
   get alerts(): readonly Alert[] {
     const findMuteName = muteAt(this.mutes, this.#ctx.clock.now())
-    return this.#state.alerts.map(({ toldAt: _notifiedAt, fading: _fading, ...alert }) => ({
+    return this.#state.alerts.map(({ toldAt: _notifiedAt, fading, ...alert }) => ({
       ...alert,
+      ...(isFiring(alert) && fading?.ending === 'recovered' && { isRecovering: true }),
       quietedBy: alert.state === 'resolved' ? '' : findMuteName(alert),
     }))
   }

@@ -1,9 +1,10 @@
 /**
  * The admin API of alerts, for the console and the command line. The browser imports this file too.
  */
-import { type ShownBy } from '@settee/boot/internal/api'
+import { withPreconditions, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
+import { toStoredName, withCurrentNames } from './former-names.ts'
 
 const text = (summary: string, maxLength = 200) =>
   v.pipe(v.string(), v.maxLength(maxLength), v.description(summary))
@@ -64,6 +65,8 @@ export const Alert = v.object({
   ending: v.nullable(v.picklist(['recovered', 'noData', 'ruleRemoved'])),
   /** The name of the mute that currently suppresses notifications, or empty. */
   quietedBy: v.string(),
+  /** Set while a firing alert waits to be resolved, because its condition no longer holds. */
+  isRecovering: v.optional(v.boolean()),
 })
 export type Alert = ShownBy<typeof Alert>
 
@@ -97,7 +100,7 @@ export const WebhookState = v.object({
 })
 export type WebhookState = ShownBy<typeof WebhookState>
 
-export const alertsApi = defineContract('settee.Alerts', {
+const contract = defineContract('settee.Alerts', {
   list: method({
     http: 'GET /alerts',
     summary: 'List the firing, pending and recently resolved alerts.',
@@ -163,4 +166,45 @@ export const alertsApi = defineContract('settee.Alerts', {
     request: emptyRequest,
     response: v.array(WebhookState),
   }),
+})
+
+export function withoutSeriesCount({ seriesCount: _count, ...rule }: CheckedRule): Rule {
+  return rule
+}
+
+/**
+ * A silence is named after its matcher. A matcher is not a valid name for a recurring mute, so a
+ * silence never replaces a recurring mute.
+ */
+export function silenceNameOf(matcher: string): string {
+  return matcher === '*' || matcher.includes('=') ? matcher : `alertname=${matcher}`
+}
+
+function findMute(rows: readonly Mute[], wanted: string): Mute | undefined {
+  return (
+    rows.find((one) => one.name === wanted) ??
+    rows.find((one) => 'endsAt' in one && withCurrentNames(one.name) === wanted)
+  )
+}
+
+const sameRule = {
+  read: 'rules',
+  select: (rules: readonly CheckedRule[], request: Pick<Rule, 'name'>) =>
+    rules.map(withoutSeriesCount).find((one) => one.name === toStoredName(rules, request.name)),
+} as const
+
+const sameMute = {
+  read: 'quiets',
+  select: (rows: readonly Mute[], request: Pick<Mute, 'name'>) => findMute(rows, request.name),
+} as const
+
+export const alertsApi = withPreconditions(contract, {
+  set: sameRule,
+  remove: sameRule,
+  quiet: sameMute,
+  unquiet: sameMute,
+  silence: {
+    read: 'quiets',
+    select: (rows, request) => findMute(rows, silenceNameOf(request.match)),
+  },
 })

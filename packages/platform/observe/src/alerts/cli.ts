@@ -65,13 +65,17 @@ function renderAlerts(alerts: ApiResponse<'list'>): string {
   return renderTable(alerts, {
     columns: {
       rule: (one) => withCurrentNames(one.rule),
-      state: (one) => one.state + (one.quietedBy === '' ? '' : ' (muted)'),
+      state: (one) =>
+        (one.isRecovering ? 'recovering' : one.state) + (one.quietedBy === '' ? '' : ' (muted)'),
       severity: (one) => one.severity,
       since: (one) => formatInstant(one.resolvedAt ?? one.since),
       labels: (one) => formatPairs(one.labels),
     },
     empty: 'No alerts.',
-    footnote: (one) => one.state === 'firing' && `${withCurrentNames(one.rule)}: ${one.message}`,
+    footnote: (one) =>
+      one.state === 'firing' &&
+      !one.isRecovering &&
+      `${withCurrentNames(one.rule)}: ${one.message}`,
   })
 }
 

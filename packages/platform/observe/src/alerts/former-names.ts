@@ -16,6 +16,12 @@ export function withFormerNames(text: string): string {
   return replaceName(text, incidentRule.current, incidentRule.former)
 }
 
+/** Lets a name or a matcher use the built-in rule's current name, unless a user's rule has it. */
+export function toStoredName(rules: readonly { readonly name: string }[], text: string): string {
+  const isTaken = rules.some(({ name }) => name === incidentRule.current)
+  return isTaken || !text.includes(incidentRule.current) ? text : withFormerNames(text)
+}
+
 /** A name is at the start of the text, or is the value of the label `alertname`. */
 function replaceName(text: string, from: string, to: string): string {
   return text.replaceAll(/(?<=^\s*|\balertname\s*!?=\s*"?)[\w-]+(?![\w-]*\s*=[^=])/g, (name) =>

@@ -93,6 +93,22 @@ test('after a crash no notification is repeated, and the resolution is still sen
   assert.deepEqual(await second.rounds(9), ['[RESOLVED] hot: heat &gt; 5 (was 9)'])
 })
 
+test('after a restart, the alert of an incident that has gone is recovering from the first round on', async (t) => {
+  const first = await start(t, join(dir, 'failing'))
+  first.slack.answer = (to) => to.writeHead(404).end()
+  await first.call('set', hot)
+  await first.rounds(20)
+  cpSync(join(dir, 'failing/journal'), join(dir, 'restarted/journal'), { recursive: true })
+  const { call, rounds, system } = await start(t, join(dir, 'restarted'))
+  const findAlert = async () =>
+    ((await call('list')) as Alert[]).find(({ rule }) => rule === 'needs-you')
+  await rounds(1)
+  assert.deepEqual(await system('incidents'), [])
+  assert.partialDeepStrictEqual(await findAlert(), { state: 'firing', isRecovering: true })
+  await rounds(6)
+  assert.equal((await findAlert())!.ending, 'recovered')
+})
+
 test('alerts that still fire when a silence ends are sent in one message', async (t) => {
   const { call, rounds, otlp } = await start(t)
   const failed = otlpSpan({ traceId: 'a'.repeat(32), id: '1', name: 'pay', kind: 2, error: 'no' })

@@ -22,7 +22,7 @@ export interface AlertState {
 }
 
 /** An alert as the journal stores it. */
-export interface StoredAlert extends Omit<Alert, 'quietedBy'> {
+export interface StoredAlert extends Omit<Alert, 'quietedBy' | 'isRecovering'> {
   /**
    * When each webhook was last notified that the alert fires. The entry is removed once the webhook
    * has received the resolution.

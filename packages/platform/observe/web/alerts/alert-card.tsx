@@ -3,7 +3,7 @@ import { Card, Label, linkTo, Loaded, useAnswer, useMessages } from '@settee/con
 import type { ReactNode } from 'react'
 import { withCurrentNames } from '../../src/alerts/former-names.ts'
 import type { Alert } from '../../src/alerts/api.ts'
-import { alerts } from './api.ts'
+import { alerts, isActive } from './api.ts'
 import { alertMessages } from './messages.ts'
 
 /** The maximum number of rules on the card. */
@@ -24,10 +24,7 @@ export function AlertCard(): ReactNode {
 
 function FiringRules({ alertList }: { readonly alertList: readonly Alert[] }): ReactNode {
   const { t } = useMessages(alertMessages)
-  const byRule = Map.groupBy(
-    alertList.filter(({ state }) => state === 'firing'),
-    ({ rule }) => withCurrentNames(rule),
-  )
+  const byRule = Map.groupBy(alertList.filter(isActive), ({ rule }) => withCurrentNames(rule))
   if (byRule.size === 0) return <p className="quiet">{t('list.none')}</p>
   return (
     <ul className="lines">
@@ -45,6 +42,7 @@ const tones = {
   critical: 'bad',
   warning: 'waiting',
   pending: 'active',
+  recovering: 'calm',
   recovered: 'good',
   noData: 'calm',
   ruleRemoved: 'calm',
@@ -52,6 +50,7 @@ const tones = {
 
 export function StateLabel({ alert }: { readonly alert: Alert }): ReactNode {
   const { t } = useMessages(alertMessages)
-  const status = alert.ending ?? (alert.state === 'pending' ? 'pending' : alert.severity)
+  const firingStatus = alert.isRecovering ? 'recovering' : alert.severity
+  const status = alert.ending ?? (alert.state === 'pending' ? 'pending' : firingStatus)
   return <Label tone={tones[status]}>{t(`state.${status}`)}</Label>
 }

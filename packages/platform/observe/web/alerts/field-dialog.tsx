@@ -4,7 +4,7 @@
  */
 import { Choice, ReasonDialog, useMessages } from '@settee/console/internal/web'
 import { Input } from 'antd'
-import { useEffect, useState, type ReactNode } from 'react'
+import { useState, type ReactNode } from 'react'
 import { withCurrentNames } from '../../src/alerts/former-names.ts'
 import type { RecurringMute, Rule } from '../../src/alerts/api.ts'
 import { alerts } from './api.ts'
@@ -21,7 +21,7 @@ export function FieldDialog(props: {
   readonly hint: string
   /** The fields to show, in order, with their initial values. */
   readonly preset: Fields
-  /** The name of the edited item, if the name is not one of the fields. */
+  /** The name of the item to edit. Without it, the dialog creates an item. */
   readonly name?: string
 }): ReactNode {
   const { method, action, name } = props
@@ -31,12 +31,13 @@ export function FieldDialog(props: {
     <ReasonDialog
       api={alerts}
       method={method}
-      request={{ name, ...fields }}
+      request={{ name, ...fields, ...(name === undefined && { ifMatch: null }) }}
       action={action}
       subject={name && withCurrentNames(name)}
+      onOpen={() => setEditedFields({})}
     >
       <p>{props.hint}</p>
-      <Inputs fields={fields} onChange={setEditedFields} />
+      <Inputs fields={fields} onChange={(edit) => setEditedFields({ ...editedFields, ...edit })} />
     </ReasonDialog>
   )
 }
@@ -49,12 +50,10 @@ function Inputs({
   readonly onChange: (fields: Fields) => void
 }): ReactNode {
   const { t } = useMessages(pageMessages)
-  // Discard the input when the dialog closes.
-  useEffect(() => () => onChange({}), [onChange])
   return (
     <div className="alerts-fields">
       {(Object.entries(fields) as [Field, string][]).map(([field, value]) => {
-        const setValue = (next: string): void => onChange({ ...fields, [field]: next })
+        const setValue = (next: string): void => onChange({ [field]: next })
         const label = t(`field.${field}`)
         return (
           <label key={field} data-field={field}>

@@ -6,7 +6,7 @@ import { AlertOutlined } from '@ant-design/icons'
 import { addressOf, latePage, type Section, type Localizer } from '@settee/console/internal/web'
 import type { Alert } from '../../src/alerts/api.ts'
 import { AlertCard } from './alert-card.tsx'
-import { alerts } from './api.ts'
+import { alerts, isActive } from './api.ts'
 import { alertMessages } from './messages.ts'
 
 export const section: Section = {
@@ -19,7 +19,7 @@ export const section: Section = {
   delays: {
     address: addressOf(alerts, 'list'),
     describe(alertList: readonly Alert[], { t }: Localizer<'firing'>) {
-      const count = alertList.filter(({ state }) => state === 'firing').length
+      const count = alertList.filter(isActive).length
       return count === 0 ? [] : [t('firing', { count })]
     },
   },
