@@ -2,7 +2,7 @@
  * The admin API for users. No request contains a password: the server generates passwords and shows
  * each password only once.
  */
-import type { ShownBy } from '@settee/boot/internal/api'
+import { withPreconditions, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -39,7 +39,7 @@ export type UserRow = ShownBy<typeof UserRow>
 const WithPassword = v.object({ name: v.string(), password: v.string() })
 const userList = v.array(UserRow)
 
-export const loginApi = defineContract('settee.Login', {
+const contract = defineContract('settee.Login', {
   users: method({
     http: 'GET /users',
     role: 'admin',
@@ -88,4 +88,17 @@ export const loginApi = defineContract('settee.Login', {
     }),
     response: userList,
   }),
+})
+
+const sameRole = {
+  read: 'users',
+  select: (users: readonly UserRow[], request: Pick<UserRow, 'name'>) =>
+    users.find((one) => one.isLocal && one.name === request.name)?.role,
+} as const
+
+export const loginApi = withPreconditions(contract, {
+  addUser: sameRole,
+  setRole: sameRole,
+  resetPassword: sameRole,
+  removeUser: sameRole,
 })

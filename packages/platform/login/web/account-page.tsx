@@ -137,10 +137,11 @@ function UserDialog({
     <ReasonDialog
       api={login}
       method={method}
-      request={{ name, role }}
+      request={{ name, role, ...(user === undefined && { ifMatch: null }) }}
       action={t(method)}
       subject={user?.name}
-      isReady={name !== ''}
+      isReady={name !== '' && (method !== 'setRole' || role !== user?.role)}
+      isDisabled={method === 'endSessions' && user?.sessionCount === 0}
       onOpen={() => setFields(initialFields)}
       onDone={onDone}
     >

@@ -5,6 +5,7 @@ import { useEffect, useState, type ReactNode } from 'react'
 import type { Me } from '../src/api.ts'
 import { Field, LoginForm } from './login-form.tsx'
 import { pageMessages } from './page-messages.ts'
+import { leaveForProvider } from './return-address.ts'
 
 /** No account has a longer name. */
 const maxNameLength = 64
@@ -25,7 +26,7 @@ export function LoginPage(): ReactNode {
       )}
       {me?.oidcUrl && (
         <>
-          <Button type="primary" onClick={() => location.assign(me.oidcUrl!)}>
+          <Button type="primary" onClick={() => leaveForProvider(me.oidcUrl!)}>
             {t('oidc')}
           </Button>
           <p className="quiet">{t('orLocal')}</p>

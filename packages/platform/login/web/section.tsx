@@ -3,6 +3,9 @@ import { UserOutlined } from '@ant-design/icons'
 import { latePage, type Section } from '@settee/console/internal/web'
 import { defineMessages } from '@settee/console/internal/messages'
 import { login } from './login-api.ts'
+import { restoreAddress } from './return-address.ts'
+
+restoreAddress()
 
 const changesInChinese = {
   'change.addUser': '添加用户 {name}',

@@ -257,3 +257,25 @@ test('settings that would protect nothing are refused', async () => {
     )
   }
 })
+
+test('a reset of the password ends a lockout', async () => {
+  const { password } = await admin.add('lena', 'viewer')
+  const logIn = (text: string) => stranger.status('login/bearer', { name: 'lena', password: text })
+  for (let i = 0; i < 5; i++) await logIn('forgotten')
+  assert.equal(await logIn(password), 429)
+  const reset = await admin.ask('v1/login/users/lena/reset', {})
+  assert.equal(await logIn(reset.json<{ password: string }>().password), 200)
+})
+
+test('a viewer sees how settings have changed, but no structure and no document', async () => {
+  const reader = await admin.add('rita', 'viewer')
+  const values = { 'shop.limit': 3, 'shop.headers': { key: 'hush' } }
+  await admin.ask('v1/config/applications/shop/set', { values, undeclared: true })
+  await admin.ask('v1/config/documents/pool/publish', { group: 'JAVA', content: 'hush' })
+  const afters = async (path: string) =>
+    (await reader.ask(`v1/config/documents/${path}`))
+      .json<{ after: string }[]>()
+      .map(({ after: text }) => text)
+  assert.deepEqual(await afters('shop/difference'), ['[visible to operators]', '3'])
+  assert.deepEqual(await afters('pool/difference?group=JAVA'), ['[visible to operators]'])
+})

@@ -37,14 +37,19 @@ export function serveUsers(auth: AuthService): AdminHandlers<typeof loginApi.met
         kind: 'add',
         user: { name, role, passwordHash: await auth.passwords.hash(password) },
       })
-      describe({ message: `added the user "${name}"`, after: role })
+      const undo = { method: 'removeUser', request: { name } }
+      describe({ message: `added the user "${name}"`, after: role, undo })
       return { name, password }
     },
     async setRole({ name, role }, { by, describe }) {
       const user = findOtherUser(name, by)
       await auth.commit({ kind: 'edit', name, to: { role }, premise: { user } })
       const undo = { method: 'setRole', request: { name, role: user.role } }
-      describe({ message: `changed the role of "${name}"`, before: user.role, after: role, undo })
+      describe(
+        role === user.role
+          ? { message: `ended the sessions of "${name}", who already had the role ${role}` }
+          : { message: `changed the role of "${name}"`, before: user.role, after: role, undo },
+      )
       return listUsers(auth)
     },
     async resetPassword({ name }, { describe }) {

@@ -68,7 +68,15 @@ export class AuthService {
    */
   async checkPassword(name: string, password: string, address: string): Promise<User | undefined> {
     const isFirstAdmin = name === firstAdmin && !this.#adminPassword.isEmpty
-    const uncount = this.#throttle.attempt(name, address, this.ctx.clock.monotonic(), isFirstAdmin)
+    const user = this.accounts.users.get(name)
+    // Guesses count against one password, so a reset ends a lockout on every node.
+    const target = `${name} ${user?.passwordHash ?? ''}`
+    const uncount = this.#throttle.attempt(
+      target,
+      address,
+      this.ctx.clock.monotonic(),
+      isFirstAdmin,
+    )
     if (typeof uncount === 'number') {
       const minutes = Math.ceil(uncount / 60_000)
       throw bootError(
@@ -76,7 +84,6 @@ export class AuthService {
         loginCatalog.format('login.throttled', { minutes }),
       )
     }
-    const user = this.accounts.users.get(name)
     const isCorrect = isFirstAdmin
       ? this.#adminPassword.matches(password)
       : await this.passwords.matches(password, user?.passwordHash).catch((error: unknown) => {
