@@ -1,5 +1,11 @@
 /** The admin API for access rules, service tokens, revocations and observed traffic. */
-import { Applied, countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
+import {
+  Applied,
+  countUpTo,
+  requestFields,
+  withPreconditions,
+  type ShownBy,
+} from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -120,7 +126,7 @@ const Instances = v.object({
   instances: v.array(InstanceRow),
 })
 
-export const accessApi = defineContract('settee.Access', {
+const contract = defineContract('settee.Access', {
   list: method({
     http: 'GET /rules',
     summary: 'List the files of access rules.',
@@ -182,6 +188,8 @@ export const accessApi = defineContract('settee.Access', {
     http: 'POST /rules/:name/accept-unused',
     role: 'admin',
     summary: 'Confirm that the unused names in a rule file are right, which ends their incident.',
+    // `ifMatch` lists the names.
+    maxBodyBytes: 2 ** 21,
     request: v.object({ name, only: v.optional(text('Accept only this name.', 512)) }),
     response: v.array(UnusedRow),
   }),
@@ -195,6 +203,7 @@ export const accessApi = defineContract('settee.Access', {
         v.pipe(Outcome, v.description('Only traffic that has had this outcome.')),
       ),
       limit: countUpTo(50_000, 200),
+      offset: v.optional(whole('Number of rows to skip.'), 0),
     }),
     response: v.object({
       since: v.number(),
@@ -278,4 +287,46 @@ export const accessApi = defineContract('settee.Access', {
     }),
     response: v.looseObject({ format: v.number() }),
   }),
+})
+
+export function normalizeFingerprint(written: string): string {
+  return written.replaceAll(':', '').toLowerCase()
+}
+
+const sameFile = {
+  read: 'list',
+  select: (files: readonly FileRow[], request: Pick<FileRow, 'name'>) =>
+    files.find((one) => one.name === request.name)?.version,
+} as const
+
+const sameRevocation = {
+  read: 'certificates',
+  select: (rows: readonly CertificateRow[], request: Pick<CertificateRow, 'fingerprint'>) => ({
+    revokedAt:
+      rows.find((one) => one.fingerprint === normalizeFingerprint(request.fingerprint))
+        ?.revokedAt ?? null,
+  }),
+} as const
+
+export const accessApi = withPreconditions(contract, {
+  set: sameFile,
+  delete: sameFile,
+  acceptUnused: {
+    read: 'unused',
+    select: (rows, request) =>
+      rows
+        .filter((one) => one.file === request.name && (request.only ?? one.name) === one.name)
+        .map((one) => `${one.place} ${one.name}`)
+        .toSorted(),
+  },
+  publish: { read: 'instances', select: ({ version }) => version },
+  revokeToken: {
+    read: 'tokens',
+    select(tokens, { id }) {
+      const token = tokens.find((one) => one.id === id)
+      return token && { revokedAt: token.revokedAt }
+    },
+  },
+  revokeCertificate: sameRevocation,
+  restoreCertificate: sameRevocation,
 })

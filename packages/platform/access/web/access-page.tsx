@@ -15,7 +15,7 @@ import {
   RecordTable,
   SearchField,
 } from '@settee/console/internal/web'
-import { useAnswer, useMessages, useServerNow } from '@settee/console/internal/web'
+import { useAnswer, useMessages, usePages, useServerNow } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { CertificateRow, FileRow, InstanceRow, TokenRow, TrafficRow } from '../src/api.ts'
@@ -29,7 +29,6 @@ type Key = keyof typeof pageMessages.en
 type Cells<Row> = Partial<Record<Key, Column<Row>['render']>>
 
 const trafficLimit = 50
-const unusedLimit = 50
 const numericColumns = new Set(['rules', 'processes', 'refused', 'wouldRefuse', 'allowed'])
 
 export function AccessPage({ fields }: PageProps): ReactNode {
@@ -114,7 +113,7 @@ function UnusedNames(): ReactNode {
             label="unused"
             empty="noUnused"
             cells={cells}
-            rows={rows.slice(0, unusedLimit)}
+            rows={rows}
             keyOf={(one) => JSON.stringify([one.file, one.place, one.name])}
           />
         )}
@@ -126,7 +125,8 @@ function UnusedNames(): ReactNode {
 function Traffic({ search }: { readonly search: string }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
-  const query = useAnswer(access, 'traffic', { search, limit: trafficLimit }, true)
+  const { cursor: offset = 0, pager } = usePages<number>(search)
+  const query = useAnswer(access, 'traffic', { search, limit: trafficLimit, offset }, true)
   const mark = (count: number, tone: 'bad' | 'waiting') =>
     count === 0 ? null : <Label tone={tone}>{format.count(count)}</Label>
   const cells: Cells<TrafficRow> = {
@@ -150,11 +150,11 @@ function Traffic({ search }: { readonly search: string }): ReactNode {
         {({ rows, rowCount, since, overflowCount }) => (
           <>
             <p className="quiet">
-              {rowCount > rows.length && `${t('omitted', { count: rowCount - rows.length })} `}
               {overflowCount > 0 && `${t('overflow', { count: overflowCount })} `}
               {t('since', { time: format.time(since, now) })}
             </p>
             <Table label="traffic" empty="noTraffic" cells={cells} rows={rows} keyOf={keyOf} />
+            {pager(offset + trafficLimit < rowCount ? offset + trafficLimit : undefined)}
           </>
         )}
       </Loaded>

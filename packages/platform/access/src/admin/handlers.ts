@@ -1,7 +1,8 @@
 /** The handlers of the admin API. */
 import type { AdminHandlers, ApiCall, AppContext } from '@settee/boot/internal'
 import { differenceOf, type KeyChange } from '@settee/boot/internal/api'
-import type { accessApi, FileRow, TokenRow } from '../api.ts'
+import { several } from '@settee/kit/internal'
+import { normalizeFingerprint, type accessApi, type FileRow, type TokenRow } from '../api.ts'
 import { draftRules } from '../core/draft.ts'
 import { oldProofsCredential } from '../core/policy.ts'
 import { findProblems, listRules, pathOf, type RuleFile } from '../core/rule-file.ts'
@@ -48,15 +49,17 @@ export function createHandlers(components: Components): Handlers {
       const names = unused.filter(
         ({ file, written }) => file === name && (only ?? written) === written,
       )
+      if (only !== undefined && names.length === 0)
+        refuseUnknown(`the rule file "${name}" has no unused name "${only}"`)
       await commit(settleNames([...names, ...unrecorded].map(({ id }) => id)))
       const rows = toUnusedRows(names)
       const list = rows.slice(0, 20).map((row) => JSON.stringify(row.name))
       describe({
-        message: `accepted ${rows.length} unused names in the access rules "${name}": ${list.join(', ')}`,
+        message: `accepted ${several(rows.length, 'unused name')} in the access rules "${name}": ${list.join(', ')}`,
       })
       return rows
     },
-    traffic({ search, outcome, limit }) {
+    traffic({ search, outcome, limit, offset }) {
       const { since, overflowCount, rows: allRows } = reports.collectTraffic()
       const matching = allRows
         .filter(({ caller, resource }) => caller.includes(search) || resource.includes(search))
@@ -65,7 +68,7 @@ export function createHandlers(components: Components): Handlers {
           (a, b) => b.refused - a.refused || b.wouldRefuse - a.wouldRefuse || b.allowed - a.allowed,
         )
       const rows = matching
-        .slice(0, limit)
+        .slice(offset, offset + limit)
         .map(({ lastRefusedAt: _last, refusedSince: _since, ...row }) => row)
       return { since, overflowCount, rowCount: matching.length, rows }
     },
@@ -101,7 +104,6 @@ function createCredentialHandlers({ ctx, state, reports, commit, revokeOldProofs
     [...state.certificates]
       .filter(([fingerprint]) => fingerprint !== oldProofsCredential)
       .map(([fingerprint, revokedAt]) => ({ fingerprint, revokedAt }))
-  const normalize = (text: string): string => text.replaceAll(':', '').toLowerCase()
   return {
     tokens: async () =>
       (await listTokens(state.tokens.values())).toSorted(
@@ -119,14 +121,16 @@ function createCredentialHandlers({ ctx, state, reports, commit, revokeOldProofs
       return { id, service, token }
     },
     async revokeToken({ id }, { describe }) {
-      const { service } = state.tokens.get(id) ?? refuseUnknown(`there is no token ${id}`)
+      const { service, revokedAt } =
+        state.tokens.get(id) ?? refuseUnknown(`there is no token ${id}`)
       await commit({ kind: 'revokeToken', id })
-      describe({ message: `revoked the token ${id} of the service "${service}"` })
+      const subject = `the token ${id} of the service "${service}"`
+      describe({ message: revokedAt === null ? `revoked ${subject}` : `left ${subject} revoked` })
       return (await listTokens([state.tokens.get(id)!]))[0]!
     },
     certificates,
     async revokeCertificate(request, { describe }) {
-      const fingerprint = normalize(request.fingerprint)
+      const fingerprint = normalizeFingerprint(request.fingerprint)
       if (ctx.admission.isOwnCertificate(fingerprint)) {
         throw accessError(
           'SETTEE_ACCESS_REFUSED',
@@ -136,11 +140,14 @@ function createCredentialHandlers({ ctx, state, reports, commit, revokeOldProofs
       const undo = { method: 'restoreCertificate', request: { fingerprint } }
       const isNew = !state.certificates.has(fingerprint)
       await commit({ kind: 'revokeCertificate', fingerprint })
-      describe({ message: `revoked the certificate ${fingerprint}`, ...(isNew && { undo }) })
+      const subject = `the certificate ${fingerprint}`
+      describe(
+        isNew ? { message: `revoked ${subject}`, undo } : { message: `left ${subject} revoked` },
+      )
       return certificates()
     },
     async restoreCertificate(request, { describe }) {
-      const fingerprint = normalize(request.fingerprint)
+      const fingerprint = normalizeFingerprint(request.fingerprint)
       if (!state.certificates.has(fingerprint))
         refuseUnknown(`the certificate ${fingerprint} is not revoked`)
       await commit({ kind: 'restoreCertificate', fingerprint })
@@ -182,6 +189,7 @@ async function changeFile(
     changes.push({ key: 'format', before: 'of release 0.2.0', after: 'current' })
   const file = { name, rules: rules ?? {}, format: 2 } as const
   const warnings = changes.length === 0 ? [] : warnOfChange(components, file)
+  if (changes.length === 0) describe({ message: `left the access rules "${name}" unchanged` })
   if (request.dryRun || changes.length === 0) return { version, changes, warnings }
   await commit(change)
   const ifVersion = state.files.get(name)?.version ?? 0

@@ -36,7 +36,8 @@ export function findIncidents(
     const name = action === 'register' ? shortNameOf(resource) : resource
     const message = describeDecision({ ...row, resource: name, member }, decision)
     const values = { caller, action, resource: name, rule: decision.rule!.path }
-    refusals.set(id, { id, kind: 'accessRefused', message, values, since, page })
+    const trafficPage = `${page}?search=${encodeURIComponent(caller.toWellFormed().slice(0, 200))}`
+    refusals.set(id, { id, kind: 'accessRefused', message, values, since, page: trafficPage })
   }
   return [
     ...refusals.values(),
