@@ -42,8 +42,11 @@ export function UnmatchedNames(props: {
   ]
   return (
     <Panel title={t('unmatched')}>
-      <p className="quiet">{t('unmatchedHint')}</p>
-      <RecordTable label={t('unmatched')} columns={columns} rows={rows} rowKey={linkOf} />
+      <div className="stack">
+        {' '}
+        <p className="quiet">{t('unmatchedHint')}</p>
+        <RecordTable label={t('unmatched')} columns={columns} rows={rows} rowKey={linkOf} />
+      </div>
     </Panel>
   )
 }

@@ -13,6 +13,7 @@ import { createManualClock } from '@settee/kit'
 import { log } from '@settee/observe/log'
 import { createRegistryClient } from '@settee/registry'
 import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
+import { connectTo, startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import type { Page } from 'playwright-core'
 import { createControlPlane } from '../../src/index.ts'
@@ -253,4 +254,26 @@ test('an instance with the weight 0 gets no calls, and long lists have pages', a
     await page.getByRole('button', { name: 'Next' }).click()
     await see(page, last)
   }
+})
+
+test('lost endpoints are counted and named before they are removed', async (t) => {
+  const { stack, site, page, go, look } = await start(t)
+  {
+    await using network = new AsyncDisposableStack()
+    const relay = await startRelay(network, () =>
+      connectTo(listenerAddressOf(site.plane, 'registry')),
+    )
+    const client = createRegistryClient({ application, address: `127.0.0.1:${relay.port}` })
+    stack.defer(() => client.close())
+    for (let port = 1; port <= 6; port++)
+      await client.publish('shop.Stock', `127.0.0.2:${port}`).acknowledged
+  }
+  await go('/services/shop.Stock')
+  await see(page, /6 of 6 endpoints .* choose “Remove lost endpoints”/)
+  await look('lost', '请移除失联端点')
+  const dialog = await openDialog(page, 'Remove lost endpoints')
+  assert.match(await dialog.innerText(), /Remove 6 lost endpoints\?\s+127.0.0.2:1, .*:5, …/)
+  await keepScreenshot(page, 'platform-release-dialog')
+  await confirm(dialog)
+  await see(page, /is not registered|has no provider/)
 })
