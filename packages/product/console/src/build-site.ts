@@ -35,7 +35,7 @@ const sourcePatterns = [
   'packages/platform/guard/src/core/{caller-limit,limit,resource-name}.ts',
   'packages/platform/observe/src/{alerts/former-names,core/readings,span-tree}.ts',
   'packages/sidecars/gateway/src/{config/names,sites/protocol,sites/try-periods,status/rows}.ts',
-  'packages/transactions/tx/src/admin/{manual-steps,report-time}.ts',
+  'packages/transactions/tx/src/admin/{manual-steps,repair-choices,report-time}.ts',
   'packages/work/durable/src/{core/step-key,protocol/full-name,text}.ts',
   'packages/work/mq/src/{admin/*-api,half-api,protocol/topic-name}.ts',
   'packages/work/scheduler/src/statuses.ts',

@@ -69,9 +69,9 @@ async function settle(account: Account, choice: 'undo' | 'keep'): Promise<unknow
   let found = await incidents()
   for (; found.length === 0; found = await incidents()) await tested.advance(10_000)
   const [{ kind, page }] = found as [Incident]
-  assert.deepEqual([kind, page], ['orphan', '/orphans'])
   const orphans = (await ask(url, '/api/v1/tx/orphans')).json<[OrphanedBranch]>()
   const { xid, branchId, resourceId, rows } = orphans[0]
+  assert.deepEqual([kind, page], ['orphan', `/orphans?resource=${encodeURIComponent(resourceId)}`])
   assert.deepEqual(
     rows.map(({ before, after }) => [before?.['balance'], after?.['balance']]),
     [['100', '70']],

@@ -1,7 +1,11 @@
 /** Adds what the resource manager needs to choose among the pools of a SQL server. */
 import { runOutside } from '@settee/drivers/internal'
 import { messageOf } from '@settee/kit/internal'
-import type { DatabaseResource, Resource } from '@settee/tx/internal/resource'
+import {
+  decodeRepairDigest,
+  type DatabaseResource,
+  type Resource,
+} from '@settee/tx/internal/resource'
 import type { BranchEnvironment } from './branch.ts'
 import type { DirtyReport } from './dirty-report.ts'
 import { loadUndo } from './load-undo.ts'
@@ -36,7 +40,7 @@ export function withIdentity(resource: Resource, parts: DatabaseParts): Database
       )
       return hasLog
     },
-    rollBackAsOtherLogin(xid, branchId, choice) {
+    rollBackAsOtherLogin(xid, branchId, choice, data) {
       const denials: unknown[] = []
       const onDirty = (report: DirtyReport): void => {
         // A dialect may work around a denial, so only the one that the report quotes counts.
@@ -49,7 +53,7 @@ export function withIdentity(resource: Resource, parts: DatabaseParts): Database
           environment,
           createDialect(denials),
           { xid, branchId },
-          { onDirty, choice },
+          { onDirty, choice, digest: decodeRepairDigest(data) },
         )
       return watchUndoLog(environment, 'apply', () => runOutside(undo))
     },

@@ -7,6 +7,8 @@
  * `{"dirty": DirtyRows}`. The operator's choice arrives with the next branch rollback request.
  * Seata only logs the row (SQLUndoDirtyException).
  */
+import { hash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import { describeError, isSetteeError, type SetteeError } from '@settee/kit/internal'
 import { BranchStatus, BranchType, txError, txMessageCatalog } from '@settee/tx/internal/resource'
 import type {
@@ -221,8 +223,34 @@ export async function sendDirtyReport(
 function encodeDirtyReport({ error, rows }: DirtyReport): string {
   const message = error.message.slice(0, reportLimits.cellLength)
   const truncatedRows = truncateRows(rows, reportLimits)
-  const report: DirtyRows = { code: error.code, message, ...truncatedRows }
+  const report: DirtyRows = { code: error.code, message, ...truncatedRows, digest: digestOf(rows) }
   return JSON.stringify({ dirty: report })
+}
+
+/** Covers the rows that another writer has changed, also those that a report omits or truncates. */
+function digestOf(rows: readonly DirtyRow[]): string {
+  // A row that only a constraint or a trigger blocks has its after image, which a trigger may vary.
+  const texts = rows
+    .filter(({ after, now }) => !isDeepStrictEqual(now, after))
+    .map(({ tableName, before, now }) => JSON.stringify([tableName, before, now]))
+  return hash('sha256', texts.toSorted().join('\n'), 'base64url')
+}
+
+/**
+ * Keeps a repair from overwriting values that the operator has not seen.
+ * @param rows the dirty rows now, which the caller has locked.
+ * @param digest from the report on which the operator has decided.
+ */
+export function checkRowsUnchanged(rows: readonly DirtyRow[], digest: string): void {
+  if (digestOf(rows) === digest) return
+  const error = txError('SETTEE_TX_DIRTY_DATA', txMessageCatalog.format('at.rowsChangedAgain'))
+  throw new DirtyRowsError(error, rows)
+}
+
+/** After a repair has failed, the operator needs the dirty rows for the next decision. */
+export function withDirtyRows(error: unknown, rows: readonly DirtyRow[]): unknown {
+  const reason = error instanceof DirtyRowsError ? error.reason : error
+  return rows.length > 0 && needsOperator(reason) ? new DirtyRowsError(reason, rows) : error
 }
 
 /** Returns as many rows as fit into the limits, with long values truncated. */

@@ -20,6 +20,7 @@ import {
   badOption,
   BranchStatus,
   BranchType,
+  decodeRepairDigest,
   refuseLatePool,
   type BranchPort,
   type InternalResourceHost,
@@ -249,9 +250,14 @@ export function createAtResource(
       await runOutside(() => deletion.add({ xid, branchId }))
       return BranchStatus.PhaseTwo_Committed
     },
-    rollbackBranch: (xid, branchId, choice) =>
+    rollbackBranch: (xid, branchId, choice, data) =>
       runOutside(async () =>
-        (await loadUndo()).undoBranch(environment, dialect, { xid, branchId }, { onDirty, choice }),
+        (await loadUndo()).undoBranch(
+          environment,
+          dialect,
+          { xid, branchId },
+          { onDirty, choice, digest: decodeRepairDigest(data) },
+        ),
       ),
     deleteUndoLogs: (saveDays) =>
       runOutside(async () => {

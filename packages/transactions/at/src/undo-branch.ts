@@ -12,15 +12,18 @@
  * Seata's equivalent: org.apache.seata.rm.datasource.undo.AbstractUndoLogManager.undo.
  */
 import type { SetteeError } from '@settee/kit/internal'
-import { BranchStatus, type ChangedRows, type RepairChoice } from '@settee/tx/internal/resource'
+import { BranchStatus } from '@settee/tx/internal/resource'
+import type { ChangedRows, DirtyRow, RepairChoice } from '@settee/tx/internal/resource'
 import type { BranchEnvironment } from './branch.ts'
 import {
+  checkRowsUnchanged,
   describeChanges,
   describeDirtyRows,
   dirtyReportOf,
   DirtyRowsError,
   sendDirtyReport,
   undoFailure,
+  withDirtyRows,
   type DirtyImages,
   type DirtyReport,
   type SqlWriter,
@@ -64,6 +67,11 @@ export interface UndoWork {
     statements: readonly StatementUndoLog[],
     choice: RepairChoice | undefined,
   ): Promise<readonly DirtyStatement[]>
+  /**
+   * Returns what `undo` would return without a choice, and changes nothing. The rows stay locked
+   * until the local transaction ends.
+   */
+  preview(statements: readonly StatementUndoLog[]): Promise<readonly DirtyStatement[]>
   /** Runs the checks that are due at the end of the transaction, such as deferred constraints. */
   finish(): Promise<void>
 }
@@ -86,6 +94,8 @@ export interface UndoOptions {
   readonly onDirty: (report: DirtyReport) => void
   /** The operator's choice for dirty rows. */
   readonly choice?: RepairChoice | undefined
+  /** The digest of the dirty rows for which the operator has chosen. */
+  readonly digest?: string | undefined
 }
 
 /** Maximum number of attempts when a late phase one commits its undo row concurrently. */
@@ -96,10 +106,10 @@ export async function undoBranch(
   environment: BranchEnvironment,
   dialect: UndoDialect,
   branch: BranchKey,
-  { choice, onDirty }: UndoOptions,
+  { choice, digest, onDirty }: UndoOptions,
 ): Promise<BranchStatus> {
   const { port, resourceId, limits } = environment
-  const options = { maxUndoLength: limits.maxUndoLength, choice }
+  const options = { maxUndoLength: limits.maxUndoLength, choice, digest }
   for (let remainingAttempts = maxAttempts - 1; ; remainingAttempts--) {
     try {
       await dialect.inTransaction((work) => undoInTransaction(dialect, work, branch, options))
@@ -153,21 +163,29 @@ async function undoInTransaction(
   dialect: UndoDialect,
   work: UndoWork,
   branch: BranchKey,
-  options: ReadUndoLogOptions,
+  options: ReadUndoLogOptions & Pick<UndoOptions, 'digest'>,
 ): Promise<void> {
   const row = await work.select(branch)
   if (row === undefined) return work.insertRollbackMarker(branch)
   if (row.isRollbackMarker) return
   const log = await readRow(row, branch, options)
+  const describe = (dirtyStatements: readonly DirtyStatement[]): readonly DirtyRow[] =>
+    describeDirtyRows(
+      dirtyStatements.flatMap(({ rows }) => rows),
+      dialect.writer,
+    )
+  let lockedRows: readonly DirtyRow[] = []
   try {
-    const dirtyStatements = await work.undo(log.statements, options.choice)
-    if (dirtyStatements.length > 0) {
-      const images = dirtyStatements.flatMap(({ rows }) => rows)
-      throw new DirtyRowsError(dirtyStatements[0]!.error, describeDirtyRows(images, dialect.writer))
+    if (options.digest !== undefined) {
+      lockedRows = describe(await work.preview(log.statements))
+      checkRowsUnchanged(lockedRows, options.digest)
     }
+    const dirtyStatements = await work.undo(log.statements, options.choice)
+    if (dirtyStatements.length > 0)
+      throw new DirtyRowsError(dirtyStatements[0]!.error, describe(dirtyStatements))
     await work.finish()
   } catch (error) {
-    throw dialect.isPermanentFailure(error) ? new DirtyRowsError(undoFailure(error), []) : error
+    throw withDirtyRows(dialect.isPermanentFailure(error) ? undoFailure(error) : error, lockedRows)
   }
   await work.delete(branch)
 }

@@ -1,5 +1,5 @@
 /** The coordinator's admin API, which the console and the command line call. */
-import { forOperators, countUpTo, type ShownBy } from '@settee/boot/internal/api'
+import { forOperators, countUpTo, withPreconditions, type ShownBy } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
@@ -90,6 +90,11 @@ export const DirtyRows = v.object({
   rows: v.array(DirtyRow),
   /** The number of dirty rows that `rows` omits. */
   omittedRows: v.number(),
+  /**
+   * Covers the values of all dirty rows. A repair writes nothing if they have changed since. Absent
+   * if the application uses a release that does not compare them.
+   */
+  digest: v.optional(v.string()),
 })
 export type DirtyRows = ShownBy<typeof DirtyRows>
 
@@ -206,7 +211,10 @@ export const FailingBranch = v.object({
    * Whether the branch has been failing for longer than `tx.stuck-after`, or is no longer retried.
    */
   isStuck: v.boolean(),
-  /** For TCC, messages and jobs: the JSON that holds the context for confirm and cancel. */
+  /**
+   * For TCC, messages and jobs: the JSON that holds the context for confirm and cancel. For XA: the
+   * statement that ends the prepared branch.
+   */
   data: v.string(),
   /** The work that an operator must do manually after resolving the branch. */
   manualStep: v.string(),
@@ -293,7 +301,7 @@ const branchId = v.pipe(
 const filter = (summary: string) =>
   v.optional(v.pipe(v.string(), v.maxLength(200), v.description(summary)))
 
-export const txApi = defineContract('settee.Tx', {
+const contract = defineContract('settee.Tx', {
   overview: method({
     http: 'GET /overview',
     summary: 'Show transaction counts, throughput, and the applications that phase two waits for.',
@@ -316,6 +324,7 @@ export const txApi = defineContract('settee.Tx', {
       name: filter('List only the transactions with this name.'),
       application: filter('List only the transactions that this application began.'),
       key: filter('List only the transactions with this business key.'),
+      failingAt: filter('List only the open transactions that have failed at this resource.'),
       ...timeRangeFields,
       limit: countUpTo(200, 50),
       before: v.optional(
@@ -353,6 +362,13 @@ export const txApi = defineContract('settee.Tx', {
         v.pipe(v.string(), v.description('List only the branches of this resource.')),
       ),
       limit: countUpTo(10_000, 200),
+      after: v.optional(
+        v.pipe(
+          v.string(),
+          v.regex(/^\d{1,16}\/\d{1,20}$/, 'must be SINCE/BRANCHID of a listed branch'),
+          v.description('SINCE/BRANCHID of the last branch of a page; lists the next page.'),
+        ),
+      ),
     }),
     response: v.array(StuckBranch),
   }),
@@ -402,3 +418,38 @@ export const txApi = defineContract('settee.Tx', {
     response: v.array(OrphanedBranch),
   }),
 })
+
+const requestOf = (action: { readonly xid: string }): { xid: string } => ({ xid: action.xid })
+
+export const txApi = withPreconditions(contract, {
+  repairBranch: {
+    read: 'transaction',
+    request: requestOf,
+    select({ branches }, action) {
+      const branch = branches.find((one) => one.branchId === action.branchId)
+      return branch && [branch.isRepairable, branch.dirty?.digest ?? branch.attemptCount]
+    },
+  },
+  retry: {
+    read: 'transaction',
+    request: requestOf,
+    select: ({ failingBranch }) => failingBranch?.branchId ?? '',
+  },
+  resolve: {
+    read: 'transaction',
+    request: requestOf,
+    select: ({ status, failingBranch }) => [status, failingBranch?.branchId ?? ''],
+  },
+  settleOrphan: {
+    read: 'orphans',
+    select: (orphans, action) => orphans.find((one) => isSameOrphan(one, action))?.type,
+  },
+})
+
+type OrphanKey = Pick<OrphanedBranch, 'resourceId' | 'xid' | 'branchId'>
+
+export function isSameOrphan(one: OrphanKey, other: OrphanKey): boolean {
+  return (
+    one.xid === other.xid && one.branchId === other.branchId && one.resourceId === other.resourceId
+  )
+}

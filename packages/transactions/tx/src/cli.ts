@@ -65,7 +65,8 @@ export const cli: ModuleCli<typeof txApi.methods> = {
     erase: {
       run: runWithXids,
       render: ({ xid, isFound }) =>
-        formatErasure(`the reasons, errors and statements of ${xid}`, isFound),
+        formatErasure(`the reasons, errors and statements of ${xid}`, isFound) +
+        '\nCopies also remain in logs, in traces and in the change log.',
     },
     orphans: { render: renderOrphans },
     settleOrphan: {

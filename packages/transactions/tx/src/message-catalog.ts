@@ -58,6 +58,12 @@ const definitions = {
     former: ['a later branch must be rolled back before'],
   },
   'tx.rollbackNotFailed': { text: 'only a rollback that has failed may be repaired' },
+  'tx.choiceImpossible': {
+    text: 'the undo log cannot restore these values; correct the rows manually, and then retry or keep them as they are',
+  },
+  'tx.resolvedInstead': { text: 'an operator has resolved the branch instead' },
+  'tx.outcomeLost': { text: 'the transaction no longer has a record of this attempt' },
+  'tx.unknownOrphan': { text: 'branch {branchId} of {xid} is not listed as an orphan any more' },
   'tx.orphanUnchanged': { text: 'the change of {xid} in "{resourceId}" stays as it is: {error}' },
   'tx.orphanDirty': { text: 'its rows have been changed since; keep it, or correct them first' },
 
@@ -122,14 +128,23 @@ const definitions = {
     text: 'branch {branchId} of {xid} was rolled back before its local transaction committed; the global transaction has ended, so begin a new one',
   },
   'at.branchNotUndone': {
-    text: 'the branch cannot be undone: {error}; remove the cause and run settee tx retry, or choose in the console which values its rows keep',
-    former: ['the branch cannot be undone: {error}; choose in {advice}'],
+    text: 'the branch cannot be undone: {error}; remove the cause and retry the transaction, or choose which values its rows keep',
+    former: [
+      'the branch cannot be undone: {error}; remove the cause and run settee tx retry, or choose in the console which values its rows keep',
+      'the branch cannot be undone: {error}; choose in {advice}',
+    ],
   },
   'at.statementNotUndone': {
-    text: 'the {sqlType} of {table} cannot be undone: {error}; remove the cause and run settee tx retry, or choose in the console which values its rows keep',
-    former: ['the {sqlType} of {table} cannot be undone: {error}; choose in {advice}'],
+    text: 'the {sqlType} of {table} cannot be undone: {error}; remove the cause and retry the transaction, or choose which values its rows keep',
+    former: [
+      'the {sqlType} of {table} cannot be undone: {error}; remove the cause and run settee tx retry, or choose in the console which values its rows keep',
+      'the {sqlType} of {table} cannot be undone: {error}; choose in {advice}',
+    ],
   },
   'at.rowsChanged': { text: 'its rows were changed since' },
+  'at.rowsChangedAgain': {
+    text: 'the rows have changed again, so nothing was written; check their new values and decide again',
+  },
   'at.tableChanged': { text: 'the table was dropped or altered' },
   'at.rowsReferenced': {
     text: 'rows of {table} now reference its rows',

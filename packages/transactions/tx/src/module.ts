@@ -21,7 +21,7 @@ import { transactionCodec } from './admin/archive-codec.ts'
 import { transactionLayout } from './admin/archive-layout.ts'
 import { listFinished, type TransactionArchive } from './admin/archive.ts'
 import { createEraseHandler } from './admin/erase.ts'
-import { createHandlers } from './admin/handlers.ts'
+import { createHandlers, createOutcomeFinder } from './admin/handlers.ts'
 import { measureCoordinator } from './metrics.ts'
 import { createTxServer, type TxServer, type TxServerOptions } from './server.ts'
 import type { CarryPolicy } from './server/carried-requests.ts'
@@ -156,6 +156,7 @@ export const tx: Module = defineModule({
         ...findArchiveIncidents(archive, 'tx', '/transactions'),
       ],
       timeline: (key) => findTimelineEvents(server, archive, key),
+      findOutcome: createOutcomeFinder(server, archive),
       handlers: {
         ...createHandlers(server, archive, throughput, stuckBefore),
         erase: createEraseHandler(server, archive),

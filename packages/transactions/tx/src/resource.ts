@@ -60,7 +60,7 @@ export {
   type LockUse,
 } from './protocol/constraint-lock.ts'
 export { formatLockKeys, parseLockKeys } from './protocol/lock-key.ts'
-export { repairChoices } from './protocol/repair.ts'
+export { decodeRepairDigest, repairChoices } from './protocol/repair.ts'
 export { commitHoldResourceId, shardResourceId } from './protocol/snapshot.ts'
 export type { SnapshotPort } from './client/snapshots.ts'
 export { BranchStatus, BranchType } from './protocol/status.ts'

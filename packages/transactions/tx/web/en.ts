@@ -16,6 +16,7 @@ export const en = {
   'list.remove.name': 'Only the name "{value}" (remove)',
   'list.remove.application': 'Only the application "{value}" (remove)',
   'list.remove.key': 'Only the key "{value}" (remove)',
+  'list.remove.failingAt': 'Only failing at "{value}" (remove)',
   'list.emptyTitle': 'No transaction yet',
   'list.emptyHint': 'A service begins a transaction like this:',
   'list.noMatch': 'No transaction matches',
@@ -29,7 +30,7 @@ export const en = {
   'transaction.unnamed': 'Unnamed transaction',
   'transaction.gone': 'There is no transaction {xid}',
   'transaction.eraseEffect':
-    'Its reasons, error messages and statements are removed for good. The xid, name, business key, statuses and times remain. Copies remain in backups.',
+    'Its reasons, error messages and statements are removed for good. The xid, name, business key, statuses and times remain. Copies of the erased texts remain in logs, in traces, under Changes and in backups. The search shows errors from traces until these expire.',
   'transaction.goneHint':
     'It may be older than the archive, or in a gap of it, or the xid is mistyped.',
   'transaction.keyTimeline': 'Timeline of {key}',
@@ -106,6 +107,10 @@ export const en = {
   'repair.nowHint':
     'Keep what is in the database, including later edits. The change of this failed transaction is not undone, so correct the rows first. A row that equals "After" again is rolled back.',
   'repair.readAt': '"Now" was read at {time}, and does not show later edits.',
+  'repair.checkedAt':
+    '"Now" was read at {time}. If the rows have changed since, nothing is overwritten, and their new values appear here.',
+  'repair.lost':
+    'A row was deleted, and the undo log has only the columns above, so Settee cannot restore it. Insert the complete row yourself and retry, or leave it deleted with "Now".',
   'repair.retryHint':
     'A retry reads the rows again, and rolls the branch back if nothing blocks it.',
   'repair.noRow': 'no row',
@@ -123,6 +128,7 @@ export const en = {
   'orphan.noneHint':
     'If the control plane loses its state, changes with an unknown outcome appear here within a minute.',
   'orphan.all': 'All {count} transactions',
+  'orphan.only': 'Only transactions with a change in "{resource}" (remove)',
   'orphan.undo': 'Undo',
   'orphan.undoTitle':
     'Undo {count} change of {applications}? | Undo {count} changes of {applications}?',

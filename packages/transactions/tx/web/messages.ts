@@ -23,6 +23,17 @@ const en = {
   'card.now': 'now',
   'actor.coordinator': 'the coordinator',
   'actor.unknown': 'an unknown client',
+  // The server's messages of these incidents name commands.
+  'incident.commitStopped':
+    'The commit of {name} {key} has stopped at {resourceId} of {application}: {reason}. Its page shows how to continue.',
+  'incident.rollbackFailed':
+    'The rollback of {name} {key} has stopped at {resourceId} of {application}: {reason}. Its page shows how to continue.',
+  'incident.commitStuck':
+    'The commit of {name} {key} is stuck at {resourceId} of {application}: {reason}. On its page, use "Retry now" or "Resolve".',
+  'incident.rollbackStuck':
+    'The rollback of {name} {key} is stuck at {resourceId} of {application}: {reason}. On its page, use "Retry now" or "Resolve".',
+  'incident.moreStuck':
+    '{count} more transaction is stuck at {resourceId}. | {count} more transactions are stuck at {resourceId}.' as string,
   ...statusLabels,
 } as const
 
@@ -44,6 +55,15 @@ const zh = {
   'card.now': '现在',
   'actor.coordinator': '协调器',
   'actor.unknown': '未知客户端',
+  'incident.commitStopped':
+    '{name} {key} 的提交已停止在 {application} 的 {resourceId}：{reason}。请在它的页面上继续处理。',
+  'incident.rollbackFailed':
+    '{name} {key} 的回滚已停止在 {application} 的 {resourceId}：{reason}。请在它的页面上继续处理。',
+  'incident.commitStuck':
+    '{name} {key} 的提交卡在分支 {branchId}（{application} 的 {resourceId}）：{reason}。请重试或人工了结。',
+  'incident.rollbackStuck':
+    '{name} {key} 的回滚卡在分支 {branchId}（{application} 的 {resourceId}）：{reason}。请重试或人工了结。',
+  'incident.moreStuck': '另有 {count} 个事务卡在 {resourceId}。',
   'status.UnKnown': '未知',
   'status.Begin': '进行中',
   'status.Committing': '提交中',

@@ -15,6 +15,7 @@ import {
   useAnswer,
   useServerNow,
   useMessages,
+  type PageProps,
 } from '@settee/console/internal/web'
 import { useState, type ReactNode } from 'react'
 import type { OrphanedBranch } from '../src/api.ts'
@@ -23,23 +24,33 @@ import { shortXid, withoutJdbc } from './explain.ts'
 import { RowImages } from './row-images.tsx'
 import { pageMessages } from './page-messages.ts'
 
-export function OrphansPage(): ReactNode {
+export function OrphansPage({ fields: { resource } }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
   return (
     <>
       <BackLink to={linkTo('/transactions')}>{t('nav')}</BackLink>
       <PageHead title={t('orphan.title')} />
+      {resource !== undefined && (
+        <a href={linkTo('/orphans')}>{t('orphan.only', { resource: withoutJdbc(resource) })}</a>
+      )}
       <Loaded query={useAnswer(tx, 'orphans')}>
-        {(orphans) =>
-          orphans.length === 0 ? (
+        {(all) => {
+          const orphans = resource === undefined ? all : selectByResource(all, resource)
+          return orphans.length === 0 ? (
             <EmptyState title={t('orphan.none')} hint={t('orphan.noneHint')} />
           ) : (
             <Orphans orphans={orphans} />
           )
-        }
+        }}
       </Loaded>
     </>
   )
+}
+
+/** Keeps a transaction's changes in other databases too, because they are decided together. */
+function selectByResource(all: readonly OrphanedBranch[], resource: string): OrphanedBranch[] {
+  const xids = new Set(all.filter(({ resourceId }) => resourceId === resource).map(xidOf))
+  return all.filter(({ xid }) => xids.has(xid))
 }
 
 /** The orphaned branches of one transaction. */
@@ -156,7 +167,10 @@ function SettleButton(props: {
   readonly choice: 'undo' | 'keep'
 }): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { orphans, choice } = props
+  const { choice } = props
+  // A change that is reported while the dialog is open has not been seen, so it is left out.
+  const [shownIds, setShownIds] = useState<ReadonlySet<string>>(new Set())
+  const orphans = props.orphans.filter(({ branchId }) => shownIds.has(branchId))
   const applications = [...new Set(orphans.map(({ application }) => application))].join(', ')
   return (
     <ReasonDialog
@@ -170,7 +184,9 @@ function SettleButton(props: {
       }))}
       action={t(`orphan.${choice}`)}
       title={t(`orphan.${choice}Title`, { count: orphans.length, applications })}
-      isDisabled={orphans.length === 0}
+      isDisabled={props.orphans.length === 0}
+      isReady={orphans.length > 0}
+      onOpen={() => setShownIds(new Set(props.orphans.map(({ branchId }) => branchId)))}
     >
       <p>{t(`orphan.${choice}Hint`)}</p>
     </ReasonDialog>

@@ -3,11 +3,14 @@
  * now, and the SQL that each choice would run.
  */
 import { WarningFilled } from '@ant-design/icons'
+import { capitalize } from '@settee/console/internal/messages'
 import { CopyButton, ReasonDialog, useMessages, useServerNow } from '@settee/console/internal/web'
 import { Radio } from 'antd'
 import { useId, useState, type ReactNode } from 'react'
+import { isLost, listRepairChoices } from '../src/admin/repair-choices.ts'
 import { findReportTime } from '../src/admin/report-time.ts'
 import type { Branch, DirtyRow, RepairChoice, TransactionDetail } from '../src/api.ts'
+import { txMessageCatalog } from '../src/message-catalog.ts'
 import { tx } from './api.ts'
 import { images } from './dirty-cells.ts'
 import { nameActor, translateReason } from './explain.ts'
@@ -85,30 +88,44 @@ function Repair(props: {
             {t('repair.statement')} <code className="breakable">{statement}</code>
           </p>
         )}
-        {rows.length === 0 ? (
-          <p className="error-text">
-            {translateReason(dirty?.message ?? lastError ?? '', t, target)}
+        {isExplained(branch) ? null : (
+          <p className="error-text" role="alert">
+            {capitalize(translateReason(dirty?.message ?? lastError ?? '', t, target))}
           </p>
-        ) : null}
+        )}
         {rows.map((row, index) => (
           <RowImages key={index} row={row} images={images} />
         ))}
         {omittedCount === 0 ? null : (
           <p className="quiet">{t('repair.omitted', { count: omittedCount })}</p>
         )}
+        {rows.some(isLost) && <p>{t('repair.lost')}</p>}
         <p>
           {rows.length === 0 || readAt === undefined
             ? null
-            : `${t('repair.readAt', { time: format.time(readAt, now) })} `}
+            : `${t(dirty?.digest ? 'repair.checkedAt' : 'repair.readAt', { time: format.time(readAt, now) })} `}
           {t('repair.retryHint')}
         </p>
         <div>
           <RetryButton xid={xid} hint={t('repair.retryHint')} />
         </div>
-        <RepairForm xid={xid} branch={branch} rows={rows} />
+        {/* A choice holds only for the values that it was made on. */}
+        <RepairForm
+          key={`${branch.attemptCount} ${dirty?.digest}`}
+          xid={xid}
+          branch={branch}
+          rows={rows}
+        />
       </div>
     </section>
   )
+}
+
+/** Whether the heading says all that the application has reported, as at the first stop. */
+function isExplained({ dirty }: Branch): boolean {
+  if (dirty === null || dirty.rows.length === 0) return false
+  const reasons = [txMessageCatalog.format('at.rowsChanged'), 'outside of the global transaction']
+  return reasons.some((reason) => dirty.message.includes(reason))
 }
 
 function RepairForm(props: {
@@ -126,7 +143,7 @@ function RepairForm(props: {
         value={choice}
         onChange={(event) => setChoice(event.target.value as RepairChoice)}
       >
-        {images.map((value) => (
+        {listRepairChoices(branch).map((value) => (
           <Radio key={value} value={value}>
             <strong>{t(`repair.${value}`)}</strong>{' '}
             <span className="quiet">{t(`repair.${value}Hint`)}</span>

@@ -9,13 +9,7 @@ import { txMessageCatalog } from '../src/message-catalog.ts'
 export const serverMessages = {
   'incident.rollbackStopped':
     '{name} {key} 的回滚已停止：它的行已在事务之外被修改，请选择这些行应保留的值。在此之前它们保持锁定。',
-  'incident.commitStopped':
-    '{name} {key} 的提交已停止（{status}），它的行保持锁定，需运维人员处理。',
-  'incident.commitStuck':
-    '{name} {key} 的提交卡在分支 {branchId}（{application} 的 {resourceId}）：{reason}。请重试或人工了结。',
-  'incident.rollbackStuck':
-    '{name} {key} 的回滚卡在分支 {branchId}（{application} 的 {resourceId}）：{reason}。请重试或人工了结。',
-  'incident.moreStuck': '另有 {count} 个事务卡在 {resourceId}。',
+  'incident.moreStopped': '另有 {count} 个更早的事务也已停止，需运维人员处理。',
   'change.retry': '重试 {xid} 中失败的分支',
   'change.erase': '擦除了 {xid} 的原因、错误和语句',
   'change.resolve': '人工了结 {xid} 的分支 {branchId}',
@@ -76,6 +70,10 @@ export const translatedCatalog = translateCatalog(txMessageCatalog, {
   'tx.unknownTransaction': '没有事务 {xid}',
   'tx.laterBranchFirst': '须先回滚更晚的分支',
   'tx.rollbackNotFailed': '只能修复失败的回滚',
+  'tx.choiceImpossible': '撤销日志无法恢复这些值；请手工修正这些行，然后重试或保持现状',
+  'tx.resolvedInstead': '该分支已改由运维人员人工了结',
+  'tx.outcomeLost': '事务中已没有这次尝试的记录',
+  'tx.unknownOrphan': '{xid} 的分支 {branchId} 已不在列表中',
   'tx.orphanUnchanged': '事务 {xid} 在 {resourceId} 中的变更保持原样：{error}',
   'tx.orphanDirty': '相关的行后来已被修改，请保留，或先手工修正',
   'tx.refusal': 'Seata 报告：{error}',
@@ -104,6 +102,7 @@ export const translatedCatalog = translateCatalog(txMessageCatalog, {
   'at.statementNotUndone':
     '无法撤销对 {table} 的 {sqlType}：{error}。请消除原因后重试，或选择这些行应保留的值',
   'at.rowsChanged': '相关的行后来已被修改',
+  'at.rowsChangedAgain': '这些行再次被修改，因此没有写入任何内容；请查看新的值后重新决定',
   'at.tableChanged': '表已被删除或修改',
   'at.rowsReferenced': '{table} 中已有行引用这些行',
   'at.parentMissing': '这些行所引用的 {table} 中的行已不存在',

@@ -27,15 +27,19 @@ export function StuckNotice({ branch }: { readonly branch: FailingBranch }): Rea
         <p className="digits">{facts.join(' · ')}</p>
         <p className="error-text">{translateReason(lastError, t, application)}</p>
         <p>{t('stuck.hint')}</p>
-        {branch.data === '' ? null : (
-          <p className="repair-sql stuck-data">
-            <code className="quiet">{branch.data}</code>
-            <CopyButton what="JSON" text={branch.data} />
-          </p>
-        )}
+        <BranchData branch={branch} />
         <BranchActions branch={branch} />
       </div>
     </section>
+  )
+}
+
+function BranchData({ branch: { type, data } }: { readonly branch: FailingBranch }): ReactNode {
+  return data === '' ? null : (
+    <p className="repair-sql stuck-data">
+      <code className="quiet">{data}</code>
+      <CopyButton what={type === 'XA' ? 'SQL' : 'JSON'} text={data} />
+    </p>
   )
 }
 
@@ -73,6 +77,7 @@ export function BranchActions({ branch }: { readonly branch: FailingBranch }): R
         <p>
           <strong>{t(`manual.${manualStepOf(branch)}`)}</strong>
         </p>
+        {branch.type === 'XA' && <BranchData branch={branch} />}
       </ReasonDialog>
     </div>
   )

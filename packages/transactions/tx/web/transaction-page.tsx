@@ -99,7 +99,7 @@ function Head({ transaction }: { readonly transaction: TransactionDetail }): Rea
           <code className="breakable">{xid}</code>
           <CopyButton what="xid" text={xid} />
         </span>
-        {endedAt === null ? null : (
+        {endedAt === null || transaction.failingBranch !== undefined ? null : (
           <span className="transaction-erase">
             <EraseButton
               api={tx}

@@ -24,6 +24,7 @@ import {
 import type { ReactNode } from 'react'
 import type { TransactionCounts, TransactionPage, TransactionState } from '../src/api.ts'
 import { tx } from './api.ts'
+import { withoutJdbc } from './explain.ts'
 import { transactionSnippet } from './snippet.ts'
 import { useTransactionColumns } from './transaction-columns.tsx'
 import { pageMessages } from './page-messages.ts'
@@ -46,16 +47,17 @@ interface Filter {
   readonly name: string | undefined
   readonly application: string | undefined
   readonly key: string | undefined
+  readonly failingAt: string | undefined
   /** The cursor of an older page. */
   readonly before: string | undefined
 }
 
 export function TransactionsPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { text, name, application, key, before } = fields
+  const { text, name, application, key, failingAt, before } = fields
   const state = states.find((candidate) => candidate === fields['state'])
   const range = timeRangeOf(fields)
-  const request = { state, text, name, application, key, before }
+  const request = { state, text, name, application, key, failingAt, before }
   const filter = { ...request, ...timeRangeFields(range) }
   const query = useAnswer(tx, 'transactions', { ...request, ...sinceAndUntilOf(range) }, true)
   const pageLink = (cursor?: string) => linkTo('/transactions', { ...filter, before: cursor })
@@ -117,13 +119,13 @@ function Toolbar(props: { readonly filter: Filter; readonly range: TimeRange }):
         range={range}
         presets={archivePresets}
       />
-      {(['name', 'application', 'key'] as const).map((field) =>
+      {(['name', 'application', 'key', 'failingAt'] as const).map((field) =>
         filter[field] === undefined ? null : (
           <a
             key={field}
             href={linkTo('/transactions', { ...filter, [field]: undefined, before: undefined })}
           >
-            {t(`list.remove.${field}`, { value: filter[field] })}
+            {t(`list.remove.${field}`, { value: withoutJdbc(filter[field]) })}
           </a>
         ),
       )}

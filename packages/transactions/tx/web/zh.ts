@@ -15,6 +15,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'list.remove.name': '仅限名称“{value}”（移除）',
   'list.remove.application': '仅限应用“{value}”（移除）',
   'list.remove.key': '仅限业务键“{value}”（移除）',
+  'list.remove.failingAt': '仅限在“{value}”失败的（移除）',
   'list.emptyTitle': '还没有事务',
   'list.emptyHint': '服务这样调用时会开始一个事务：',
   'list.noMatch': '没有匹配的事务',
@@ -31,7 +32,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'transaction.unnamed': '未命名事务',
   'transaction.gone': '没有事务 {xid}',
   'transaction.eraseEffect':
-    '它的原因、错误信息和语句将被永久删除，xid、名称、业务键、状态和时间会保留。备份中仍有副本。',
+    '它的原因、错误信息和语句将被永久删除，xid、名称、业务键、状态和时间会保留。日志、链路、变更记录和备份中仍有这些文字的副本。在链路过期之前，搜索仍会显示其中的错误。',
   'transaction.goneHint': '它可能早于归档的范围、位于归档的缺口中，或 xid 输入有误。',
   'transaction.keyTimeline': '{key} 的时间线',
   'transaction.began': '开始',
@@ -100,6 +101,10 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'repair.nowHint':
     '保留数据库中的内容，包括读取之后的修改。这个失败事务的修改不会被撤销，请先修正这些行。重新与“之后”相同的行会被回滚。',
   'repair.readAt': '“现在”一列读取于 {time}，不包含此后的修改。',
+  'repair.checkedAt':
+    '“现在”一列读取于 {time}。若这些行此后又被修改，则不会覆盖，新的值会显示在这里。',
+  'repair.lost':
+    '有一行已被删除，而撤销日志只含上面这些列，因此无法恢复。请自行插入完整的行后重试，或选择“现在”保持删除。',
   'repair.retryHint': '重试会重新读取这些行；若不再有阻碍，则回滚该分支。',
   'repair.noRow': '无此行',
   'repair.omitted': '另有 {count} 行未显示。',
@@ -113,6 +118,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'orphan.none': '没有失去事务的变更',
   'orphan.noneHint': '控制面丢失状态后，结果不明的变更会在一分钟内出现在这里。',
   'orphan.all': '全部 {count} 个事务',
+  'orphan.only': '仅限在“{resource}”中有变更的事务（移除）',
   'orphan.undo': '撤销',
   'orphan.undoTitle': '撤销 {applications} 的 {count} 处变更？',
   'orphan.undoHint': '相关的行恢复为变更之前的内容。',

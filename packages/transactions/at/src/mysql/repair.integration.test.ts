@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
 import { until } from '@settee/test-support/until'
 import { BranchStatus, repairChoices, type DirtyRows } from '@settee/tx/internal/resource'
+import { checkRepairOfChangedRows, walletSchema } from '../../test/support/repair-cases.ts'
 import { createFixture, type Fixture } from '../../test/support/mysql/fixture.ts'
 import { isMariadb, shareTestMysql, type TestMysql } from '@settee/test-support/mysql'
 
@@ -145,4 +146,29 @@ test('rows that start to reference inserted rows during the undo are kept', asyn
   other.release()
   await rollback
   assert.deepEqual(await fixture.rows('SELECT * FROM part'), [[3]])
+})
+
+test('a repair overwrites only the values that the operator has seen', async (context) => {
+  const fixture = await createFixture(server, walletSchema)
+  context.after(() => fixture.close())
+  const { coordinator, plain, pool, resource } = fixture
+  await checkRepairOfChangedRows({
+    resource,
+    reports: coordinator.reports,
+    run: (sql) => plain.query(sql),
+    read: async () =>
+      Number((await fixture.rows('SELECT money FROM wallet WHERE id = 1')).flat()[0]),
+    async rollBack(inside, outside) {
+      const { xid } = await coordinator.run(async () => {
+        const connection = await pool.getConnection()
+        await connection.beginTransaction()
+        for (const statement of inside) await connection.query(statement)
+        await connection.commit()
+        connection.release()
+      })
+      await plain.query(outside)
+      await coordinator.rollback(xid)
+      return xid
+    },
+  })
 })

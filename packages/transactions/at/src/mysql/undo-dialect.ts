@@ -53,6 +53,14 @@ function createUndoWork(environment: AtEnvironment, session: MysqlSession): Undo
         choice,
         createRecordUndoer({ session, tables, triggerValues, isTrial: false }),
       ),
+    async preview(statements) {
+      const context = { session, tables, triggerValues: new TriggerValues(), isTrial: false }
+      await session.run('SAVEPOINT settee_preview')
+      const dirty = await undoInReverse(statements, undefined, createRecordUndoer(context))
+      // InnoDB keeps the row locks that were taken after a savepoint.
+      await session.run('ROLLBACK TO SAVEPOINT settee_preview')
+      return dirty
+    },
     // MySQL has no deferred constraints.
     finish: () => Promise.resolve(),
   }

@@ -3,10 +3,13 @@ import { after, before, suite, test } from 'node:test'
 import { BranchStatus } from '@settee/tx/internal/resource'
 import { repairChoices } from '@settee/tx/internal/resource'
 import type { DirtyRow, DirtyRows, RepairChoice } from '@settee/tx/internal/resource'
+import { checkRepairOfChangedRows, walletSchema } from '../../test/support/repair-cases.ts'
 import { createFixture, type Fixture } from '../../test/support/postgres/fixture.ts'
+import { until } from '@settee/test-support/until'
 import { shareTestPostgres, type TestPostgres } from '@settee/test-support/postgres'
 
 const schema = `
+${walletSchema}
 CREATE TABLE account (id int PRIMARY KEY, owner text UNIQUE, money numeric(10,2));
 CREATE TABLE crate (id int PRIMARY KEY, label text);
 CREATE TABLE part (id int PRIMARY KEY, crate int REFERENCES crate ON DELETE CASCADE);
@@ -175,6 +178,46 @@ suite('repair of dirty rows on PostgreSQL', () => {
     const status = await resource.rollbackBranch(xid, branchId, 'now')
     assert.equal(status, BranchStatus.PhaseTwo_Rollbacked)
     assert.deepEqual(await fixture.dump('account'), [])
+  })
+
+  test('a repair overwrites only the values that the operator has seen', () => {
+    const { coordinator, pool, plain, resource } = fixture
+    return checkRepairOfChangedRows({
+      resource,
+      reports: coordinator.reports,
+      run: (sql) => plain.query(sql),
+      read: async () => (await plain.query('SELECT money FROM wallet WHERE id = 1')).rows[0].money,
+      async rollBack(inside, outside) {
+        const { xid } = await coordinator.run(() =>
+          pool.transaction(async (client) => {
+            for (const statement of inside) await client.query(statement)
+          }),
+        )
+        await plain.query(outside)
+        await coordinator.rollback(xid)
+        return xid
+      },
+    })
+  })
+
+  test('a repair waits for a writer that has locked the row, and keeps its value', async () => {
+    const { coordinator, pool, plain, resource } = fixture
+    await plain.query(`DELETE FROM account; INSERT INTO account VALUES (1, 'Ann', 1000)`)
+    const { xid } = await coordinator.run(() => pool.query('UPDATE account SET money = 990'))
+    await plain.query('UPDATE account SET money = 955')
+    await coordinator.rollback(xid)
+    const { branchId, applicationData } = coordinator.reports.at(-1)!
+    const { digest } = JSON.parse(applicationData).dirty
+    const writer = await plain.connect()
+    await writer.query('BEGIN; UPDATE account SET money = money + 5000')
+    const data = JSON.stringify({ repair: { choice: 'before', digest } })
+    const status = resource.rollbackBranch(xid, branchId, 'before', data)
+    const waiting = `SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`
+    await until(async () => (await plain.query(waiting)).rowCount === 1)
+    await writer.query('COMMIT').finally(() => writer.release())
+    assert.equal(await status, BranchStatus.PhaseTwo_RollbackFailed_Unretryable)
+    assert.deepEqual((await plain.query('SELECT money::int FROM account')).rows, [{ money: 5955 }])
+    assert.match(coordinator.reports.at(-1)!.applicationData, /"now":\{"id":"1","money":"5955.00"/)
   })
 
   test('a row that is already restored, or that the branch left unchanged, needs no operator', async () => {

@@ -41,6 +41,7 @@ export function createUndoDialect(
 function createUndoWork(environment: AtEnvironment, client: PgClient): UndoWork {
   const { undoTable } = environment
   let triggerValues = new Set<string>()
+  let lockedIds: ReadonlySet<string> | undefined
   return {
     async select(branch) {
       const row = await undoTable.select(client, branch)
@@ -55,7 +56,13 @@ function createUndoWork(environment: AtEnvironment, client: PgClient): UndoWork 
     },
     async undo(statements, choice) {
       const { undoRecords } = await loadEngine()
-      return undoRecords({ environment, client, triggerValues, choice }, statements)
+      return undoRecords({ environment, client, triggerValues, choice, lockedIds }, statements)
+    },
+    async preview(statements) {
+      const { previewRecords } = await loadEngine()
+      const preview = await previewRecords({ environment, client, triggerValues }, statements)
+      lockedIds = preview.lockedIds
+      return preview.failures
     },
     async finish() {
       await client.query({ text: 'SET CONSTRAINTS ALL IMMEDIATE' })

@@ -12,7 +12,7 @@ import { resolve } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { countRange, durationOrZeroRange, durationRange } from '@settee/kit/internal'
 import { txError } from '@settee/tx/internal/resource'
-import { BranchStatus, BranchType } from '@settee/tx/internal/resource'
+import { BranchStatus, decodeRepairDigest, BranchType } from '@settee/tx/internal/resource'
 import type { DatabaseResource, Resource } from '@settee/tx/internal/resource'
 import type { BranchEnvironment } from '../branch.ts'
 import { OutsideLocks } from '../outside-locks.ts'
@@ -142,11 +142,12 @@ function createResource(
       await deletion.add({ xid, branchId })
       return BranchStatus.PhaseTwo_Committed
     },
-    async rollbackBranch(xid, branchId, choice) {
+    async rollbackBranch(xid, branchId, choice, data) {
       let dirty: DirtyReport | undefined
       const lease = await queue.acquire('rollback')
       try {
-        const undoOptions = { nowMs: clock.now(), maxUndoLength, choice }
+        const digest = decodeRepairDigest(data)
+        const undoOptions = { nowMs: clock.now(), maxUndoLength, choice, digest }
         const outcome = await undoBranch(connection, { xid, branchId }, undoOptions)
         dirty = outcome.dirty
       } finally {

@@ -12,7 +12,7 @@
 import type { DatabaseSync, SQLInputValue } from 'node:sqlite'
 import { messageOf, type SetteeError } from '@settee/kit/internal'
 import { txError } from '@settee/tx/internal/resource'
-import type { RepairChoice } from '@settee/tx/internal/resource'
+import type { DirtyRow, RepairChoice } from '@settee/tx/internal/resource'
 import {
   describeDirtyRows,
   DirtyRowsError,
@@ -63,8 +63,7 @@ export function undoRows(
   log: BranchUndoLog,
   { enforcesReferences, choice }: UndoRowsOptions,
 ): void {
-  const plan: Plan = { choice, undos: [], dirty: [], error: undefined }
-  for (const statement of log.statements) planStatement(database, statement, plan)
+  const plan = planUndo(database, log, choice)
   if (plan.error !== undefined) {
     throw new DirtyRowsError(plan.error, describeDirtyRows(plan.dirty, sqlWriter))
   }
@@ -79,6 +78,17 @@ export function undoRows(
     database.exec('ROLLBACK TO settee_undo')
     undos = undos.filter((undo) => !blockedRows.has(undo))
   }
+}
+
+/** Returns the rows that another writer has changed. */
+export function findDirtyRows(database: DatabaseSync, log: BranchUndoLog): readonly DirtyRow[] {
+  return describeDirtyRows(planUndo(database, log, undefined).dirty, sqlWriter)
+}
+
+function planUndo(database: DatabaseSync, log: BranchUndoLog, choice: Plan['choice']): Plan {
+  const plan: Plan = { choice, undos: [], dirty: [], error: undefined }
+  for (const statement of log.statements) planStatement(database, statement, plan)
+  return plan
 }
 
 /** @returns the rows that cannot be restored, each with its error. */

@@ -2,11 +2,17 @@
  * Phase two on a SQLite database: rolls a branch back by its undo log.
  */
 import type { RepairChoice } from '@settee/tx/internal/resource'
-import { dirtyReportOf, needsOperator, type DirtyReport } from '../dirty-report.ts'
+import {
+  checkRowsUnchanged,
+  dirtyReportOf,
+  needsOperator,
+  withDirtyRows,
+  type DirtyReport,
+} from '../dirty-report.ts'
 import { decodeUndoLog } from '../undo/jackson-codec.ts'
 import type { BranchKey, BranchUndoLog } from '../undo/undo-log.ts'
 import type { Connection } from './connection.ts'
-import { undoRows } from './undo-rows.ts'
+import { findDirtyRows, undoRows } from './undo-rows.ts'
 
 /**
  * Logs up to this length can always be read, even if maxUndoLength was lowered after they were
@@ -20,6 +26,8 @@ export interface UndoOptions {
   readonly maxUndoLength: number
   /** The operator's choice for dirty rows. */
   readonly choice: RepairChoice | undefined
+  /** The digest of the dirty rows for which the operator has chosen. */
+  readonly digest?: string | undefined
 }
 
 /**
@@ -56,7 +64,7 @@ export async function undoBranch(
 function undoInTransaction(
   { database, undoLogs }: Connection,
   branch: BranchKey,
-  { nowMs, maxUndoLength, choice }: UndoOptions,
+  { nowMs, maxUndoLength, choice, digest }: UndoOptions,
   enforcesReferences: boolean,
 ): void {
   const log = undoLogs.find(branch)
@@ -66,7 +74,14 @@ function undoInTransaction(
     return
   }
   const decodedLog = readLogOrDiscard(log, maxUndoLength, choice)
-  if (decodedLog !== undefined) undoRows(database, decodedLog, { enforcesReferences, choice })
+  // The transaction has the write lock of the whole database.
+  const dirtyRows = decodedLog && digest !== undefined ? findDirtyRows(database, decodedLog) : []
+  if (digest !== undefined) checkRowsUnchanged(dirtyRows, digest)
+  try {
+    if (decodedLog !== undefined) undoRows(database, decodedLog, { enforcesReferences, choice })
+  } catch (error) {
+    throw withDirtyRows(error, dirtyRows)
+  }
   undoLogs.delete(branch)
 }
 

@@ -1,7 +1,7 @@
 /** Serves the coordinator's admin API. */
-import { bootError, type ApiHandlers } from '@settee/boot/internal'
+import { bootError, type ApiHandlers, type OutcomeSource } from '@settee/boot/internal'
 import { explainNotFound, parseTimeRange } from '@settee/boot/internal/archive'
-import type { DirtyRows, RepairChoice, TransactionDetail, txApi } from '../api.ts'
+import { isSameOrphan, type TransactionDetail, type txApi } from '../api.ts'
 import { statusOf } from '../core/coordinator.ts'
 import { countTransactions, describeTransaction } from '../core/read-model.ts'
 import { summarize, viewTransaction } from '../core/read-model.ts'
@@ -11,7 +11,9 @@ import { GlobalStatus, nameOf } from '../protocol/status.ts'
 import type { TxServer } from '../server.ts'
 import type { OrphanKey } from '../server/orphaned-branches.ts'
 import { findArchived, searchTransactions, type TransactionArchive } from './archive.ts'
-import { describeFailingBranch, listStuckBranches } from './stuck-branches.ts'
+import { describeCall, findCallOutcome, type PendingCall } from './pending-calls.ts'
+import { createRepairHandler } from './repair.ts'
+import { describeFailingBranch, listStuckBranches, pageStuckBranches } from './stuck-branches.ts'
 import type { Throughput } from './throughput.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
 import { listWaits } from './waits.ts'
@@ -50,25 +52,18 @@ export function createHandlers(
       series: throughput.points,
     }),
     ...createSearchHandlers(server, archive, find),
-    async repairBranch({ xid, branchId, choice }, { by, why, describe }) {
-      const branch = find(xid).branches.find((one) => one.branchId === branchId)
-      await server.repairBranch({ xid, branchId, choice, by, note: why })
-      describe({
-        message: `repaired branch ${branchId} of ${xid}: ${outcomeTexts[choice]}`,
-        before: formatRows(branch?.dirty, 'now'),
-        after: formatRows(branch?.dirty, choice),
-      })
-      return find(xid)
-    },
-    stuck: ({ resource, limit }) =>
-      listStuckBranches(server.state, stuckBefore())
-        .filter(({ resourceId }) => resource === undefined || resourceId === resource)
-        .slice(0, limit),
+    repairBranch: createRepairHandler(server, find),
+    stuck: (request) => pageStuckBranches(listStuckBranches(server.state, stuckBefore()), request),
     async retry({ xid }, { by, why, describe }) {
       const before = find(xid)
       await server.retryTransaction({ xid, by, note: why })
-      describe({ message: `retried the failing branch of ${xid}` })
-      return describeTransaction(server.state, xid, server.schedule) ?? before
+      const after = describeTransaction(server.state, xid, server.schedule) ?? before
+      const { branchId = '' } = before.failingBranch ?? {}
+      describe({
+        message: `retried the failing branch of ${xid}`,
+        pending: describeCall(after, { branchId, isRepair: false, effect: {} }),
+      })
+      return after
     },
     async resolve({ xid, branchId }, { by, why, describe }) {
       // Read the branch first, because the coordinator drops a branch's data when its transaction
@@ -86,6 +81,12 @@ export function createHandlers(
     },
     orphans: () => server.orphans,
     async settleOrphan({ choice, ...orphan }, { describe }) {
+      // A branch that was kept has no undo log any more, so undoing it would seem to succeed.
+      if (!server.orphans.some((one) => isSameOrphan(one, orphan)))
+        throw bootError(
+          'SETTEE_HTTP_NOT_FOUND',
+          txMessageCatalog.format('tx.unknownOrphan', orphan),
+        )
       await server.settleOrphan(orphan, choice)
       describe({ message: describeOrphanDecision(orphan, choice) })
       return server.orphans
@@ -126,24 +127,20 @@ function createSearchHandlers(
   }
 }
 
-const outcomeTexts: Readonly<Record<RepairChoice, string>> = {
-  before: 'its rows are as they were before the transaction',
-  after: 'its rows are as the transaction left them',
-  now: 'its rows stay as they are',
+/** Returns the `findOutcome` of the module. */
+export function createOutcomeFinder(
+  { state, schedule }: TxServer,
+  archive: TransactionArchive,
+): OutcomeSource['findOutcome'] {
+  return async (_change, details) => {
+    const call = details as PendingCall
+    const known = state.transactions.get(call.xid) ?? state.finished(call.xid)
+    const transaction = known ?? (await findArchived(archive, call.xid)).items[0]
+    return findCallOutcome(transaction && viewTransaction(transaction, schedule), call)
+  }
 }
 
 function describeOrphanDecision({ xid, resourceId }: OrphanKey, choice: 'undo' | 'keep'): string {
   const verb = choice === 'undo' ? 'undid' : 'kept'
   return `${verb} the change of the lost transaction ${xid} in "${resourceId}"`
-}
-
-/** Formats each row as one line: `items id=9, amount=1000`. */
-function formatRows(dirtyRows: DirtyRows | null | undefined, image: RepairChoice): string {
-  const lines = (dirtyRows?.rows ?? []).map((row) => {
-    const cells = Object.entries(row[image] ?? {}).map(
-      ([name, value]) => `${name}=${value ?? 'NULL'}`,
-    )
-    return `${row.tableName} ${cells.length === 0 ? 'has no row' : cells.join(', ')}`
-  })
-  return lines.join('\n')
 }

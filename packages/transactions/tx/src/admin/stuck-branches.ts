@@ -5,6 +5,7 @@ import { directionOf, failingBranchesOf, displayIdOf } from '../core/failing-bra
 import type { CoordinatorState } from '../core/state.ts'
 import { applicationOf, isFailed, type Branch, type Transaction } from '../core/transaction.ts'
 import { manualStepOf, manualSteps } from './manual-steps.ts'
+import { formatXaStatement } from './xa-statement.ts'
 import { BranchType, nameOf } from '../protocol/status.ts'
 import { splitName } from '../protocol/transaction-name.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
@@ -28,7 +29,25 @@ export function listStuckBranches(state: CoordinatorState, stuckBefore: number):
       stuckBranches.push(viewBranch(transaction, branch))
     }
   }
-  return stuckBranches.toSorted((one, other) => one.since - other.since)
+  return stuckBranches.toSorted(compareAge)
+}
+
+type Position = Pick<StuckBranch, 'since' | 'branchId'>
+
+function compareAge(one: Position, other: Position): number {
+  return one.since - other.since || Number(one.branchId) - Number(other.branchId)
+}
+
+export function pageStuckBranches(
+  branches: readonly StuckBranch[],
+  page: { resource?: string | undefined; after?: string | undefined; limit: number },
+): readonly StuckBranch[] {
+  const { resource, after = '0/0', limit } = page
+  const [since, branchId = ''] = after.split('/')
+  return branches
+    .filter((one) => compareAge(one, { since: Number(since), branchId }) > 0)
+    .filter((one) => resource === undefined || one.resourceId === resource)
+    .slice(0, limit)
 }
 
 /**
@@ -47,13 +66,22 @@ export function describeFailingBranch(
   return {
     ...view,
     isStuck: isStuck(transaction, branch, stuckBefore),
-    data: branch.type === BranchType.TCC ? branch.applicationData : '',
+    data: dataOf(view, branch.applicationData),
     manualStep: manualSteps[manualStepOf(view)],
   }
 }
 
-function isStuck({ status }: Transaction, { failingSince }: Branch, stuckBefore: number): boolean {
-  return isFailed(status) || (failingSince !== null && failingSince <= stuckBefore)
+function dataOf(view: StuckBranch, applicationData: string): string {
+  if (view.type === 'XA') return formatXaStatement(view, applicationData)
+  return view.type === 'TCC' ? applicationData : ''
+}
+
+/** A branch that has once needed an operator stays stuck while it is retried or repaired. */
+function isStuck({ status, timeline }: Transaction, branch: Branch, stuckBefore: number): boolean {
+  if (isFailed(status) || (branch.failingSince ?? Infinity) <= stuckBefore) return true
+  return timeline.some(
+    ({ kind, branchId }) => kind === 'branchFailed' && branchId === branch.branchId,
+  )
 }
 
 function viewBranch(transaction: Transaction, branch: Branch): StuckBranch {
@@ -94,7 +122,7 @@ export function findStuckIncidents(
         message: `${count} more transactions are stuck at "${resourceId}"; list them with settee tx stuck`,
         values: { resourceId, count },
         since: branches[maxIncidentsPerResource]!.since,
-        page: '/transactions?state=retrying',
+        page: `/transactions?state=retrying&failingAt=${encodeURIComponent(resourceId)}`,
       })
     },
   )

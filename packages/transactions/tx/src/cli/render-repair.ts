@@ -1,6 +1,7 @@
 /** The output for a stopped AT rollback: the rows that block it, and how to repair it. */
 import { formatInstant, paragraphs, renderFields, section } from '@settee/boot/internal/cli'
 import { printableLine } from '@settee/kit/internal'
+import { listRepairChoices } from '../admin/repair-choices.ts'
 import { findReportTime } from '../admin/report-time.ts'
 import { RepairChoice, type Branch, type DirtyRow, type TransactionDetail } from '../api.ts'
 import { shortenXid } from './requests.ts'
@@ -56,17 +57,21 @@ function formatCell(value: string | null | undefined): string {
   return /^(NULL)?$|^\s|\s$/.test(value) ? JSON.stringify(value) : value
 }
 
-export function renderRepairSteps(xid: string, branchId: string): string {
+export function renderRepairSteps(xid: string, branch: Branch): string {
+  const choices = listRepairChoices(branch)
   const id = shortenXid(xid)
   return paragraphs(
     section('To read the rows again and retry the rollback', `  settee tx retry ${id}`),
     section(
       'If it stops again, choose the values for the rows that block it',
-      `  settee tx repair-branch ${id} ${branchId} CHOICE --why TEXT`,
+      `  settee tx repair-branch ${id} ${branch.branchId} CHOICE --why TEXT`,
     ),
     renderFields({
-      before: 'Restore the values from before the branch. The outside change is lost.',
+      before:
+        choices.includes('before') &&
+        'Restore the values from before the branch. The outside change is lost.',
       after:
+        choices.includes('after') &&
         "Restore the values that the branch wrote. The outside change is lost, and the transaction's change is not undone.",
       now: 'Keep what is in the database, including later edits. The transaction\'s change is not undone. A row that equals "after" again is rolled back.',
     }),

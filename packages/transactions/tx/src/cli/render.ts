@@ -2,6 +2,7 @@
 import type { Shown } from '@settee/boot/internal/api'
 import { formatAge, formatInstant, formatLabel, paragraphs } from '@settee/boot/internal/cli'
 import { formatArchiveStatus, renderFields, renderTable, section } from '@settee/boot/internal/cli'
+import type { Fields } from '@settee/boot/internal/cli'
 import type { ResponseOf } from '@settee/kit/internal'
 import type { txApi } from '../api.ts'
 import { stateLabels, statusLabels, xaOutcomeLabels } from '../labels.ts'
@@ -87,7 +88,7 @@ export function renderTransaction(transaction: Transaction): string {
         }),
       ),
     ...branches.filter((one) => !hasSucceeded(one)).map((one) => renderDirtyRows(transaction, one)),
-    branchToRepair !== undefined && renderRepairSteps(transaction.xid, branchToRepair.branchId),
+    branchToRepair !== undefined && renderRepairSteps(transaction.xid, branchToRepair),
     section('Locks', renderLocks(transaction.locks)),
     section('Timeline', renderTimeline(transaction.timeline)),
   )
@@ -186,7 +187,15 @@ function renderTimeline(timeline: Transaction['timeline']): string {
   })
 }
 
-export function renderStuck(branches: Response<'stuck'>): string {
+export function renderStuck(branches: Response<'stuck'>, { limit = 200 }: Fields = {}): string {
+  const last = branches.length === Number(limit) && branches.at(-1)!
+  return paragraphs(
+    renderStuckTable(branches),
+    last && `For the next page, add --after ${last.since}/${last.branchId}`,
+  )
+}
+
+function renderStuckTable(branches: Response<'stuck'>): string {
   return renderTable(branches, {
     columns: {
       xid: (one) => one.xid,

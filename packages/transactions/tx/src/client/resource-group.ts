@@ -32,7 +32,12 @@ export interface DatabaseResource extends Resource {
    * Like `rollbackBranch`, but rejects for a missing privilege instead of asking for an operator,
    * because the login that wrote the branch may have it. Default: `rollbackBranch`.
    */
-  rollBackAsOtherLogin?(xid: string, branchId: Long, choice?: RepairChoice): Promise<BranchStatus>
+  rollBackAsOtherLogin?(
+    xid: string,
+    branchId: Long,
+    choice?: RepairChoice,
+    applicationData?: string,
+  ): Promise<BranchStatus>
 }
 
 export function isDatabaseResource(resource: Resource): resource is DatabaseResource {
@@ -115,7 +120,7 @@ export class ResourceGroup implements Resource {
       const status =
         isSameLogin || member.rollBackAsOtherLogin === undefined
           ? await member.rollbackBranch(xid, branchId, choice, data)
-          : await member.rollBackAsOtherLogin(xid, branchId, choice)
+          : await member.rollBackAsOtherLogin(xid, branchId, choice, data)
       // The rollback may have had to open a new connection, which can lead to another server.
       if (matchedStamp && (await member.identity.compare(matchedStamp, 0)) === 'unknown')
         throw this.#otherDatabaseError()

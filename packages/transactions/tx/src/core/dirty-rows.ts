@@ -9,10 +9,11 @@ export function readDirtyRows(text: string): DirtyRows | null {
   if (text === '') return null
   try {
     const { dirty } = JSON.parse(text) as { dirty?: Partial<DirtyRows> }
-    const { code, message, rows, omittedRows } = dirty ?? {}
+    const { code, message, rows, omittedRows, digest } = dirty ?? {}
     const isReport = typeof code === 'string' && typeof message === 'string' && Array.isArray(rows)
     if (!isReport || !rows.every(isRow)) return null
-    return { code, message, rows, omittedRows: Number(omittedRows ?? 0) }
+    const report = { code, message, rows, omittedRows: Number(omittedRows ?? 0) }
+    return typeof digest === 'string' ? { ...report, digest: digest.slice(0, 64) } : report
   } catch {
     return null
   }

@@ -454,7 +454,8 @@ function buildCall(transaction: Transaction, branch: Branch): BranchCall {
 
 function applicationDataFor(transaction: Transaction, branch: Branch): string {
   if (branch === transaction.sagaCall) return nameOf(GlobalStatus, transaction.status)
-  return branch.repair === null ? branch.applicationData : encodeRepair(branch.repair.choice)
+  const { repair, applicationData } = branch
+  return repair === null ? applicationData : encodeRepair(repair.choice, repair.digest ?? '')
 }
 
 /**

@@ -43,6 +43,8 @@ export interface TransactionQuery {
   readonly name?: string | undefined
   readonly application?: string | undefined
   readonly key?: string | undefined
+  /** Matches only if an open branch at this resource has failed. */
+  readonly failingAt?: string | undefined
   /** Omits transactions that finished before this time, in ms. */
   readonly since?: number
   /** Omits transactions that began at or after this time, in ms. */
@@ -202,9 +204,16 @@ export function matches(transaction: Transaction, query: TransactionQuery): bool
   if (before !== undefined && transaction.transactionId >= Number(before)) return false
   if (state !== undefined && stateOf(transaction.status) !== state) return false
   if (!isInRange(transaction, query) || !hasNames(transaction, query)) return false
+  if (query.failingAt && !isFailingAt(transaction, query.failingAt)) return false
   const { xid, name, applicationId } = transaction
   if (belongsTo !== undefined) return xid === belongsTo || splitName(name).key === belongsTo
   return xid.includes(text) || name.includes(text) || applicationId.includes(text)
+}
+
+function isFailingAt({ branches, sagaCall }: Transaction, resourceId: string): boolean {
+  return [...branches, sagaCall].some(
+    (one) => one?.resourceId === resourceId && !one.isEnded && one.failureCount > 0,
+  )
 }
 
 function isInRange(transaction: Transaction, query: TransactionQuery): boolean {

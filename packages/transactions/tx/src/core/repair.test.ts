@@ -46,6 +46,18 @@ function repair(
 }
 
 describe('rows that were changed outside global transactions', () => {
+  it('keep the digest on which the operator has decided, also after a later report', () => {
+    const { scenario, driver, xid, branches } = start()
+    const last = branches[1]!
+    const pass = (result: CommandResult): void => driver.handle(result.effects, scenario.now)
+    const reportOf = (digest: string): string => JSON.stringify({ dirty: { ...dirty, digest } })
+    pass(reportDirty(scenario, xid, last, reportOf('seen')))
+    pass(scenario.end(xid, last, unretryable, 'dirty'))
+    pass(repair(scenario, xid, last))
+    pass(reportDirty(scenario, xid, last, reportOf('unseen')))
+    assert.match(driver.takeCalls(scenario.now)[0]!.applicationData, /"digest":"seen"/)
+  })
+
   it('stop the rollback, are shown, and are restored as an operator chooses', () => {
     const { scenario, driver, xid, branches } = start()
     const [first, last] = branches as [number, number]
@@ -77,7 +89,7 @@ describe('rows that were changed outside global transactions', () => {
     const [call] = driver.takeCalls(scenario.now)
     assert.deepEqual(
       [call?.branchId, call?.direction, call?.applicationData],
-      [last, 'rollback', '{"repair":{"choice":"before"}}'],
+      [last, 'rollback', '{"repair":{"choice":"before","digest":""}}'],
     )
     pass(scenario.end(xid, last, rolledBack))
     const [next] = driver.takeCalls(scenario.now)

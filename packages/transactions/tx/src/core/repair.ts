@@ -8,7 +8,8 @@
  *     operator ── repairBranch ──────────► RollbackRetrying
  *     RM ◄─ BranchRollback {"repair":{"choice":"before"}} ── Rollbacked ──► the next branch …
  *
- * The report is opaque here: only the resource manager and the console read it.
+ * The choice is sent with the digest of the report. The resource manager locks the rows, and writes
+ * nothing if their digest is another one by then.
  *
  * An XA branch that was ended outside Settee has nothing to restore. An operator corrects its rows
  * and chooses "now", which ends the branch without a call.
@@ -21,6 +22,7 @@ import {
   nameOf,
 } from '../protocol/status.ts'
 import type { RepairBranchCommand } from './commands.ts'
+import { readDirtyRows } from './dirty-rows.ts'
 import { resumedStatus } from './ending.ts'
 import { refuse, unknownBranch, unknownTransaction, type Refusal } from './refusal.ts'
 import { answered, refused, type CommandResult } from './result.ts'
@@ -42,7 +44,8 @@ export function repairBranch(state: CoordinatorState, command: RepairBranchComma
   const { xid, branchId, choice, by, note, now } = command
   const transaction = state.transactions.get(xid) as Transaction
   const branch = findBranch(transaction, branchId) as Branch
-  branch.repair = { choice, by: state.clip(by) }
+  const digest = readDirtyRows(branch.dirty)?.digest
+  branch.repair = { choice, by: state.clip(by), ...(digest !== undefined && { digest }) }
   const status = resumedStatus(transaction.status)
   state.setStatus(transaction, status)
   transaction.endedAt = null

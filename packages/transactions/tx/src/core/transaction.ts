@@ -80,6 +80,8 @@ export interface Repair {
   readonly choice: RepairChoice
   /** The operator who decided. */
   readonly by: string
+  /** From the report on which the operator has decided. A later report does not replace it. */
+  readonly digest?: string
 }
 
 /** The event that decided the end of a transaction. */

@@ -23,7 +23,13 @@ describe('a branch that an operator repairs', () => {
     const branchId = await client.branch(xid, 'stock:1')
     client.react = () => unretryable
     assert.equal(await client.rollback(xid), 'RollbackFailed')
-    const dirty = { code: 'SETTEE_TX_DIRTY_DATA', message: 'm', rows: [], omittedRows: 3 }
+    const dirty = {
+      code: 'SETTEE_TX_DIRTY_DATA',
+      message: 'm',
+      rows: [],
+      omittedRows: 3,
+      digest: 'seen',
+    }
     const report = await client.ask({
       type: MessageType.BranchReport,
       xid,
@@ -41,7 +47,7 @@ describe('a branch that an operator repairs', () => {
     await server.repairBranch({ xid, branchId: branch!.branchId, ...order })
     await client.until(() => client.orders.length === 2)
     const last = client.requests.at(-1) as { applicationData: string }
-    assert.equal(last.applicationData, '{"repair":{"choice":"after"}}')
+    assert.equal(last.applicationData, '{"repair":{"choice":"after","digest":"seen"}}')
     while ((await client.statusOf(xid)) !== 'Rollbacked');
     assert.equal(server.state.locks.size, 0)
   })

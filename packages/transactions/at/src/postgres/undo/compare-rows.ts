@@ -43,11 +43,7 @@ export async function compareRows(
   const { choice } = undo
   const rows = step.rows.filter((row) => isChanged(row) && !isSettled(row, settled))
   const afterIds = new Set(rows.flatMap((row) => (row.after ? [rowIdOf(row, row.after)] : [])))
-  const current = await findCurrentRows(
-    undo.client,
-    rows,
-    ({ key, before, after }) => after ?? (key.length > 0 ? before : undefined),
-  )
+  const current = await lockCurrentRows(undo, rows)
   // The key of a deleted row may belong to another row of the same step.
   for (const [row, now] of current) {
     if (row.after === undefined && afterIds.has(rowIdOf(row, now))) current.delete(row)
@@ -58,13 +54,29 @@ export async function compareRows(
     const now = current.get(row)
     if (hasState(undo, row, now, row.after)) writes.push(writeOf(row, now, row.before))
     else if (hasState(undo, row, now, row.before) && (now || !mayBeHidden(row, step))) continue
-    else if (choice === undefined) dirty.push(describeRow(row, now))
+    else if (choice === undefined || isUnseen(undo, row, now)) dirty.push(describeRow(row, now))
     else {
       if (choice !== 'before') settle(row, settled)
       if (choice !== 'now' && (now ?? row[choice])) writes.push(writeOf(row, now, row[choice]))
     }
   }
   return { writes, dirty }
+}
+
+export function lockCurrentRows(
+  { client }: Undo,
+  rows: readonly RowChange[],
+): Promise<Map<RowChange, Cells>> {
+  return findCurrentRows(
+    client,
+    rows,
+    ({ key, before, after }) => after ?? (key.length > 0 ? before : undefined),
+  )
+}
+
+/** A missing row cannot be locked, so another writer may have inserted it since the preview. */
+function isUnseen({ lockedIds }: Undo, row: RowChange, now: Cells | undefined): boolean {
+  return now !== undefined && lockedIds?.has(rowIdOf(row, now)) === false
 }
 
 /** Whether a row that is not found may exist: with other values, in a detached partition, or behind a policy. */

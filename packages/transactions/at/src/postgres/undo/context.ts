@@ -15,6 +15,8 @@ export interface Undo {
   readonly triggerValues: Set<string>
   /** The operator's choice for dirty rows. */
   readonly choice?: RepairChoice | undefined
+  /** The rows that existed when they were compared with the operator's report, by {@link rowIdOf}. */
+  readonly lockedIds?: ReadonlySet<string> | undefined
   /** True in phase one, which only finds out whether the undo would succeed. */
   readonly isTrial?: boolean
 }
