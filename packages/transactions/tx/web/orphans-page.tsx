@@ -34,23 +34,34 @@ export function OrphansPage({ fields: { resource } }: PageProps): ReactNode {
         <a href={linkTo('/orphans')}>{t('orphan.only', { resource: withoutJdbc(resource) })}</a>
       )}
       <Loaded query={useAnswer(tx, 'orphans')}>
-        {(all) => {
-          const orphans = resource === undefined ? all : selectByResource(all, resource)
-          return orphans.length === 0 ? (
-            <EmptyState title={t('orphan.none')} hint={t('orphan.noneHint')} />
-          ) : (
-            <Orphans orphans={orphans} />
-          )
-        }}
+        {(all) => <Selection key={resource} all={all} resource={resource} />}
       </Loaded>
     </>
   )
 }
 
-/** Keeps a transaction's changes in other databases too, because they are decided together. */
-function selectByResource(all: readonly OrphanedBranch[], resource: string): OrphanedBranch[] {
-  const xids = new Set(all.filter(({ resourceId }) => resourceId === resource).map(xidOf))
-  return all.filter(({ xid }) => xids.has(xid))
+/**
+ * The changes of a transaction are decided together. So those in other databases are shown too, and
+ * stay after its change in `resource` has been settled.
+ */
+function Selection(props: {
+  readonly all: readonly OrphanedBranch[]
+  readonly resource: string | undefined
+}): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const { all, resource } = props
+  const [xids, setXids] = useState<ReadonlySet<string>>(new Set())
+  const matching = all
+    .filter(({ resourceId }) => (resource ?? resourceId) === resourceId)
+    .map(xidOf)
+  const shownXids = new Set([...xids, ...matching])
+  if (shownXids.size > xids.size) setXids(shownXids)
+  const orphans = all.filter(({ xid }) => shownXids.has(xid))
+  return orphans.length === 0 ? (
+    <EmptyState title={t('orphan.none')} hint={t('orphan.noneHint')} />
+  ) : (
+    <Orphans orphans={orphans} />
+  )
 }
 
 /** The orphaned branches of one transaction. */

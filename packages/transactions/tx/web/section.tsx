@@ -1,15 +1,22 @@
 /** The console's transactions section: list, details, orphans, and the overview card. */
 import { SwapOutlined } from '@ant-design/icons'
-import { addressOf, latePage, type Section } from '@settee/console/internal/web'
+import { addressOf, lateMessages, latePage, type Section } from '@settee/console/internal/web'
 import { tx } from './api.ts'
 import { explainDelays, withoutJdbc } from './explain.ts'
 import { TransactionCard } from './transaction-card.tsx'
-import { txMessages } from './messages.ts'
+import { cardMessages, cardTexts } from './card-messages.ts'
 import './section.css'
 
 export const section: Section = {
   api: tx,
-  messages: txMessages,
+  // The overview formats `delays` before the late messages have arrived.
+  messages: Object.assign(
+    lateMessages(
+      { en: cardTexts.en.nav, zh: cardTexts.zh.nav },
+      async () => (await import('./messages.ts')).txMessages,
+    ),
+    cardMessages,
+  ),
   icon: <SwapOutlined />,
   group: 'work',
   order: 10,

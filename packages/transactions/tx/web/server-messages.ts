@@ -1,7 +1,4 @@
-/**
- * The Chinese texts of the messages that the coordinator and its clients produce in English. They
- * load with the console's first page, so long advice is shortened.
- */
+/** The Chinese texts of the messages that the coordinator and its clients produce in English. */
 import { translateCatalog } from '@settee/console/internal/messages'
 import { txMessageCatalog } from '../src/message-catalog.ts'
 

@@ -3,7 +3,7 @@ import { useServerNow, useMessages } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { SeriesPoint } from '../src/api.ts'
 import { shapeThroughput } from './throughput.ts'
-import { txMessages } from './messages.ts'
+import { cardMessages } from './card-messages.ts'
 
 const box = { width: 600, height: 100, spanMs: 120_000 }
 
@@ -12,7 +12,7 @@ export function ThroughputChart({
 }: {
   readonly series: readonly SeriesPoint[]
 }): ReactNode {
-  const { t, format } = useMessages(txMessages)
+  const { t, format } = useMessages(cardMessages)
   const { total, rolledBack, peak, ceiling } = shapeThroughput(series, useServerNow(), box)
   const latest = series.at(-1)
   const committedNow = format.rate(latest?.committedPerSecond ?? 0)

@@ -4,10 +4,10 @@ import type { ReactNode } from 'react'
 import type { TransactionState } from '../src/api.ts'
 import { tx } from './api.ts'
 import { ThroughputChart } from './throughput-chart.tsx'
-import { txMessages } from './messages.ts'
+import { cardMessages } from './card-messages.ts'
 
 export function TransactionCard(): ReactNode {
-  const { t } = useMessages(txMessages)
+  const { t } = useMessages(cardMessages)
   return (
     <Card title={t('nav')} to={linkTo('/transactions')} isWide>
       <Loaded query={useAnswer(tx, 'overview')}>
