@@ -149,7 +149,7 @@ test('an operator releases a lock by its token, which is logged and aborts its h
   finish()
   await assert.rejects(result, lost)
   await until(async () =>
-    JSON.stringify((await call('system/changes')).body).includes('Released the lock \\"job\\"'),
+    JSON.stringify((await call('system/changes')).body).includes('released the lock \\"job\\"'),
   )
 })
 

@@ -4,7 +4,7 @@ import { createMemoryJournal, createReplica } from '@settee/journal/internal'
 import { createManualClock } from '@settee/kit'
 import { seal } from './change-chain.ts'
 import { ChangeMachine } from './change-machine.ts'
-import { createChangeLog } from './changes.ts'
+import { ReplicatedChangeLog } from './changes.ts'
 
 const start = {
   by: 'ada',
@@ -20,7 +20,7 @@ const end = { sentence: 'repaired', before: '1', after: '2', undo: null }
 async function fill(machine: ChangeMachine, count: number, by = 'ada'): Promise<ChangeMachine> {
   const replica = createReplica({ journal: createMemoryJournal({ maxRecordBytes: 1000 }), machine })
   await replica.start()
-  const log = createChangeLog(machine, replica, createManualClock())
+  const log = new ReplicatedChangeLog(machine, replica, createManualClock())
   const names = Array<string>(count).fill(by).toSpliced(1, 0, 'x'.repeat(1000))
   await Promise.allSettled(
     names.map((name) => log.record({ ...start, by: name }, async () => ({ result: 0, end }))),
