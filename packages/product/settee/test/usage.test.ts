@@ -175,7 +175,7 @@ test('settee find prints a timeline in 100 columns, or what can be found', async
   assert.match(red!, /^ .*stopped until a person decides/)
   const unknown = await runSettee(['find', 'nobody', url])
   assert.match(unknown.stdout, /^Nothing was found for "nobody"\. You can search for an xid, /)
-  assert.match(unknown.stdout, /settee workflow list --attributes '?NAME=nobody/)
+  assert.match(unknown.stdout, /Nothing was found for "nobody".*attribute/s)
 })
 
 test('an answer that is not from a control plane is reported with its status', async (t) => {

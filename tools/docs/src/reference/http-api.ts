@@ -10,7 +10,7 @@ export function renderHttpApi(): string {
     'The control plane serves this API on its HTTP port, 7091 by default. `GET /api/v1/openapi.json` returns the same as an OpenAPI 3.1 document, with the complete response schemas.',
     [
       '- Send the token as `Authorization: Bearer TOKEN`. With [login](../operations/security.md), the caller needs at least the role that a route names.',
-      '- A GET route takes its fields from the path and the query. Other routes take a JSON body, which also has `by` (who makes the change) and optionally `why`. Both go into the change log. The routes of `discovery` are for applications, and take neither.',
+      '- A GET route takes its fields from the path and the query. Other routes take a JSON body, which also has `by` (who makes the change) and optionally `why`. Both go into the change log. With `requestId` and `ifMatch`, [an action happens once, on the state that you saw](monitoring/actions.md). The routes of `discovery` are for applications, and take none of these.',
       '- A failed request returns `{ "error": { "code", "message" } }`; see [Error codes](errors.md).',
       '- `GET /api/v1/events?follow=/tx/transactions` is a stream of server-sent events. It sends the response of that GET route again whenever the response changes. With `&failures=true`, an event named `failure` reports the `address` and `message` of a route that cannot be read, with `isGone: true` if its item does not exist.',
       '- `/health`, `/ready` and `/metrics` are at the root of the port; see [Monitoring](../operations/monitoring.md).',

@@ -6,7 +6,7 @@
  *                          http://127.0.0.1:7091/#/transactions/127.0.0.1:8091:7
  */
 import { systemApi } from '@settee/boot/internal'
-import { formatTarget } from '@settee/boot/internal/api'
+import { formatTarget, timelinePageLength } from '@settee/boot/internal/api'
 import type { Chain, Change, Incident, Overview, TimelineEntry } from '@settee/boot/internal/api'
 import {
   formatAge,
@@ -14,7 +14,6 @@ import {
   formatInstant,
   lineWidth,
   paragraphs,
-  quoteArgument,
 } from '@settee/boot/internal/cli'
 import { print, printRed, renderFields, renderTable, section } from '@settee/boot/internal/cli'
 import type { ModuleCli } from '@settee/boot/internal/cli'
@@ -52,7 +51,10 @@ export function createSystemCli(
       find: {
         async run({ isJson, client, requests: [request] }, runDefault) {
           if (isJson) return runDefault()
-          printTimeline(String(request!['key']), await client.call(find, request))
+          const entries = await client.call(find, request)
+          if (entries.length === timelinePageLength)
+            print(`For older entries, add --skip ${Number(request!['skip']) + entries.length}\n`)
+          printTimeline(String(request!['key']), entries)
         },
       },
       changes: {
@@ -131,12 +133,10 @@ function renderChain({ head, linkCount, break: chainBreak }: Chain): string {
 function printTimeline(key: string, entries: readonly TimelineEntry[]): void {
   if (entries.length === 0) {
     const message =
-      `Nothing was found for ${JSON.stringify(key)}. You can search for an xid, a business key such ` +
-      'as order-42, or the name of a transaction, service, application or topic. ' +
-      'A message is found by its keys or its id, not by its body. To search by an attribute:'
+      `Nothing was found for ${JSON.stringify(key)}. You can search for any id, a business key such ` +
+      'as order-42, an attribute such as customer=c42, or a part of a name. ' +
+      'A message is found by its keys or its id, not by its body.'
     print(wrapText(message, lineWidth).join('\n'))
-    const filter = quoteArgument(key.includes('=') ? key : `NAME=${key}`)
-    for (const noun of ['workflow', 'saga']) print(`  settee ${noun} list --attributes ${filter}`)
   }
   for (const entry of entries) {
     const { at, subject, why, count, lastAt, needsOperator } = entry
