@@ -16,6 +16,8 @@ export type NavigationGroup = (typeof navigationGroups)[number]
 /** The pages, overview card and messages of one service. */
 export interface Section {
   readonly api: Api
+  /** Further modules that the section's pages use, so that their changes can be translated and reverted. */
+  readonly otherModules?: readonly { readonly api: Api; readonly messages: Messages<never> }[]
   /** The key `nav` is the section's name in the navigation. */
   readonly messages: Messages<'nav'>
   readonly icon: ReactNode

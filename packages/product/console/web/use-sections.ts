@@ -7,6 +7,7 @@ import {
   capitalize,
   createTranslate,
   sharedMessages,
+  type Messages,
   type MessageValues,
 } from './messages/translate.ts'
 
@@ -14,6 +15,18 @@ export const SectionsContext = createContext<readonly Section[]>([])
 
 export function useSections(): readonly Section[] {
   return useContext(SectionsContext)
+}
+
+type SectionModule = Pick<Section, 'api' | 'rephrase'> & { readonly messages: Messages<never> }
+
+/** Returns the API and the messages that a section has for a module. */
+export function findModule(
+  sections: readonly Section[],
+  module: string,
+): SectionModule | undefined {
+  return sections
+    .flatMap((section): SectionModule[] => [section, ...(section.otherModules ?? [])])
+    .find(({ api }) => api.module === module)
 }
 
 /**
@@ -33,7 +46,7 @@ export function useModuleMessage(): TranslateModuleMessage {
   const sections = useSections()
   const { language } = useLanguage()
   return ({ module, message }, key, values = {}) => {
-    const section = sections.find(({ api }) => api.module === module)
+    const section = findModule(sections, module)
     const t = createTranslate<never>(section?.messages ?? sharedMessages, language)
     const rephrase = section?.rephrase ?? String
     if (key === undefined) return rephrase(t.text(message))

@@ -4,9 +4,8 @@ import { Breakable, IncidentNotices, Label, Loaded, Panel } from '@settee/consol
 import { ReasonDialog, RecordTable, useAnswer, useMessages } from '@settee/console/internal/web'
 import type { Column } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
-import { partitionApi, type PartitionRow, type Partitions } from '../src/partitions/api.ts'
-
-const partitions = { module: 'partition', contract: partitionApi } as const
+import type { PartitionRow, Partitions } from '../src/partitions/api.ts'
+import { partitions } from './partitions-module.ts'
 
 const messages = defineMessages(
   {

@@ -4,10 +4,12 @@ import { latePage, type Section } from '@settee/console/internal/web'
 import { jobs } from './api.ts'
 import { delays, JobsCard } from './jobs-card.tsx'
 import { jobMessages } from './messages.ts'
+import { partitionModule } from './partitions-module.ts'
 
 export const section: Section = {
   api: jobs,
   messages: jobMessages,
+  otherModules: [partitionModule],
   icon: <ScheduleOutlined />,
   group: 'work',
   order: 23,

@@ -10,7 +10,7 @@ import { RecordTable, type Column } from '../components/record-table.tsx'
 import { StillList } from '../components/still-list.tsx'
 import { UserText } from '../components/user-text.tsx'
 import { system, useAnswer, useServerNow } from '../live/answers.ts'
-import { useSections, useModuleMessage } from '../use-sections.ts'
+import { findModule, useSections, useModuleMessage } from '../use-sections.ts'
 import { useMessages } from '../messages/language.tsx'
 import type { MessageValues } from '../messages/translate.ts'
 
@@ -166,7 +166,7 @@ function Difference({ change: { module, before, after } }: { readonly change: Ch
 function Undo({ change }: { readonly change: Change }): ReactNode {
   const { t } = useMessages()
   const { module, undo, isSuperseded } = change
-  const section = useSections().find(({ api }) => api.module === module)
+  const section = findModule(useSections(), module)
   if (undo === null)
     return <span className="quiet">{t(isSuperseded ? 'changes.superseded' : 'changes.final')}</span>
   if (section === undefined) return <code>{`${module} ${undo.method}`}</code>

@@ -1,6 +1,7 @@
 /** The handlers of api.ts. They run on the leader of partition 0. */
+import type { ApiCall, Outcome } from '@settee/boot/internal'
 import { describeJournal } from '@settee/cluster/internal/partitions'
-import { sleep } from '@settee/kit/internal'
+import { several, sleep } from '@settee/kit/internal'
 import { countOwners, indexOf } from '../core/partitions/layout.ts'
 import { badOption, jobError } from '../errors.ts'
 import { parseJobName } from '../protocol/job-name.ts'
@@ -13,32 +14,43 @@ interface ActionResult {
   readonly outcome: string
 }
 
+type NodeRequest = { readonly address: string }
+
 interface Handlers {
   list(): Partitions
-  grow(request: { readonly count: number }): Promise<ActionResult>
-  drain(request: { readonly address: string }): Promise<ActionResult>
-  resume(request: { readonly address: string }): Promise<ActionResult>
+  /** A growth is complete when all partitions get work. */
+  findGrowthOutcome(count: number): Outcome | undefined
+  grow(request: { readonly count: number }, call: ApiCall): Promise<ActionResult>
+  drain(request: NodeRequest, call: ApiCall): Promise<ActionResult>
+  resume(request: NodeRequest, call: ApiCall): Promise<ActionResult>
 }
 
-/** How long `grow` waits before it reports that the growth is still in progress. */
-const growthWaitMs = 8000
-const growthPollMs = 50
+/** How long an action waits for its effect before it reports that it is still in progress. */
+const maxWaitMs = 8000
+const pollMs = 50
 
 export function createHandlers(node: PartitionNode): Handlers {
   return {
     list: () => listPartitions(node),
-    grow: ({ count }) => grow(node, count),
-    async drain({ address }) {
-      await setDrained(node, address, true)
+    findGrowthOutcome: (count) =>
+      countOwners(node.layout) >= count ? { outcome: 'done' } : undefined,
+    grow: ({ count }, call) => grow(node, count, call),
+    async drain({ address }, call) {
+      await setDrained(node, address, true, call)
       return {
         outcome: `The node at ${address} hands its partitions over. Stop it when it leads none in: settee partition list`,
       }
     },
-    async resume({ address }) {
-      await setDrained(node, address, false)
+    async resume({ address }, call) {
+      await setDrained(node, address, false, call)
       return { outcome: `The node at ${address} gets its share of the partitions again.` }
     },
   }
+}
+
+async function waitUntil({ ctx: { clock } }: PartitionNode, isDone: () => boolean): Promise<void> {
+  const untilMs = clock.monotonic() + maxWaitMs
+  while (!isDone() && clock.monotonic() < untilMs) await sleep(pollMs, clock)
 }
 
 function listPartitions({ host, layout, urlOf, placement }: PartitionNode): Partitions {
@@ -76,19 +88,26 @@ function listPartitions({ host, layout, urlOf, placement }: PartitionNode): Part
   return { items, drained, spread: namesOf(false), gathered: namesOf(true), placement, nodes }
 }
 
-async function grow(node: PartitionNode, count: number): Promise<ActionResult> {
-  const { clock } = node.ctx
+async function grow(
+  node: PartitionNode,
+  count: number,
+  { describe }: ApiCall,
+): Promise<ActionResult> {
   const current = node.layout.journalIds.length
   if (count > maxPartitions) throw badOption(`the limit is ${maxPartitions} partitions`)
   if (count < current)
     throw badOption(`a cluster cannot shrink, so the number must be at least ${current}`)
   node.wantedCount = Math.max(node.wantedCount, count)
   node.host.update()
-  const untilMs = clock.monotonic() + growthWaitMs
-  while (countOwners(node.layout) < count && clock.monotonic() < untilMs)
-    await sleep(growthPollMs, clock)
-  if (countOwners(node.layout) >= count)
-    return { outcome: `New work is spread over ${count} partitions.` }
+  const isSpread = (): boolean => countOwners(node.layout) >= count
+  await waitUntil(node, isSpread)
+  describe({
+    message: `${count > current ? 'grew the cluster to' : 'kept the cluster at'} ${several(count, 'partition')}`,
+    before: String(current),
+    after: String(count),
+    ...(!isSpread() && { pending: count }),
+  })
+  if (isSpread()) return { outcome: `New work is spread over ${count} partitions.` }
   if (node.layout.journalIds.length < count)
     throw jobError('SETTEE_JOB_UNCONFIRMED', 'the new number is not stored yet; repeat the command')
   return {
@@ -97,10 +116,12 @@ async function grow(node: PartitionNode, count: number): Promise<ActionResult> {
 }
 
 async function setDrained(
-  { host, layout }: PartitionNode,
+  node: PartitionNode,
   address: string,
   isDrained: boolean,
+  { describe }: ApiCall,
 ): Promise<void> {
+  const { host, layout } = node
   if (layout.journalIds.length === 1)
     throw jobError(
       'SETTEE_JOB_REFUSED',
@@ -114,5 +135,21 @@ async function setDrained(
     )
   if (isDrained && !nodes.some((one) => one !== target && one.report.isEligible))
     throw jobError('SETTEE_JOB_REFUSED', 'no other node could take its partitions')
+  const wasDrained = target.report.isDrained
   await host.setDrained(target, isDrained)
+  // The revert and the next action read the state from the node's report.
+  await waitUntil(node, () =>
+    host.directory.nodes.every(
+      ({ id, report }) => id !== target.id || report.isDrained === isDrained,
+    ),
+  )
+  const [before, after] = [wasDrained, isDrained].map((one) => (one ? 'drained' : 'active'))
+  if (wasDrained === isDrained)
+    return describe({ message: `the node at ${address} was already ${after}` })
+  describe({
+    message: `${isDrained ? 'drained' : 'resumed'} the node at ${address}`,
+    before: before!,
+    after: after!,
+    undo: { method: isDrained ? 'resume' : 'drain', request: { address } },
+  })
 }

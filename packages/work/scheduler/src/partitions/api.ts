@@ -1,5 +1,5 @@
 /** The admin API of partitions. This file has no Node imports, so that the console can share it. */
-import { requestFields, type ShownBy } from '@settee/boot/internal/api'
+import { requestFields, withPreconditions, type ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -44,7 +44,7 @@ const node = v.object({
   address: requestFields.text('Address of the node, as in the list of nodes.'),
 })
 
-export const partitionApi = defineContract('settee.Partition', {
+const contract = defineContract('settee.Partition', {
   list: method({
     http: 'GET /partitions',
     summary: 'List the partitions of the scheduler with their leaders.',
@@ -70,4 +70,20 @@ export const partitionApi = defineContract('settee.Partition', {
     request: node,
     response: Outcome,
   }),
+})
+
+/** A node can be drained only while another one can lead. */
+const onNode = {
+  read: 'list',
+  select({ drained, nodes = [] }: Partitions, { address }: { readonly address: string }) {
+    if (!nodes.some((one) => one.address === address)) return undefined
+    const isDrained = drained.includes(address)
+    return { isDrained, isLastActive: !isDrained && nodes.length - drained.length === 1 }
+  },
+} as const
+
+export const partitionApi = withPreconditions(contract, {
+  grow: { read: 'list', select: ({ items }) => items.length },
+  drain: onNode,
+  resume: onNode,
 })

@@ -4,6 +4,7 @@ import {
   type AppContext,
   type Module,
   type ModuleInstance,
+  type OutcomeSource,
 } from '@settee/boot/internal'
 import type { ClusterWithTables } from '@settee/boot/internal/tables'
 import type { Secret } from '@settee/kit/internal'
@@ -37,7 +38,9 @@ function createInstance(
   ctx: AppContext,
   config: PartitionSettings,
   modules: readonly Module[],
-): ModuleInstance<typeof partitionApi.methods> & PartitionProvider {
+): ModuleInstance<typeof partitionApi.methods> &
+  PartitionProvider &
+  Pick<OutcomeSource, 'findOutcome'> {
   const engine = schedulerOf(ctx)
   const wantedCount = ctx.settings.values['partitions'] as number
   const url = (ctx.settings.values['journal'] as Secret | undefined)?.reveal() ?? ''
@@ -79,10 +82,11 @@ function createInstance(
     partitioning,
     handlers: {
       list: async () => (node ? (await admin()).list() : describeSingle(ctx.cluster)),
-      grow: async (request) => (await admin()).grow(request),
-      drain: async (request) => (await admin()).drain(request),
-      resume: async (request) => (await admin()).resume(request),
+      grow: async (request, call) => (await admin()).grow(request, call),
+      drain: async (request, call) => (await admin()).drain(request, call),
+      resume: async (request, call) => (await admin()).resume(request, call),
     },
+    findOutcome: async (_change, count) => (await admin()).findGrowthOutcome(Number(count)),
     incidents: () => node?.listIncidents() ?? [],
     cannotLeadReason: () =>
       node?.isDrained
