@@ -73,7 +73,7 @@ export const methods: Readonly<Record<string, Partial<Record<Level, string>>>> =
   },
   workflow: {
     viewer: 'list definitions reports',
-    operator: 'show value query histories start signal cancel terminate dismissReports erase retry skip dismiss bulk',
+    operator: 'show value query histories start signal withdraw cancel terminate dismissReports erase retry skip dismiss bulk',
   },
   partition: { viewer: 'list', operator: 'grow drain resume' },
   sharding: { applicationsRead: 'show', viewer: 'list status', admin: 'set' },

@@ -39,7 +39,7 @@ const sourcePatterns = [
   'packages/work/durable/src/{core/step-key,protocol/full-name,text}.ts',
   'packages/work/mq/src/{admin/*-api,half-api,protocol/topic-name}.ts',
   'packages/work/scheduler/src/statuses.ts',
-  'packages/work/workflow/src/{bulk-outcomes,external/format,job}.ts',
+  'packages/work/workflow/src/{bulk-outcomes,external/format,job,views-api}.ts',
 ]
 
 /**

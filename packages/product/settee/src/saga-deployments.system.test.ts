@@ -192,7 +192,8 @@ it('an unhandled event is an incident until it is dismissed, also after the saga
     (await test.incidents()).map(({ values }) => values['ids']),
     ['c (+1)'],
   )
-  assert.deepEqual(await test.ask('saga dismiss-ended pay'), { count: 2 })
+  const { count, ids } = await test.ask<{ count: number; ids: string[] }>('saga dismiss-ended pay')
+  assert.deepEqual([count, ids.toSorted()], [2, ['c', 'd']])
   assert.deepEqual(await test.incidents(), [])
   for (const id of 'abcd') assert.equal(await test.status(id), 'succeeded')
 })

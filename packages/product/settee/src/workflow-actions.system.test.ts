@@ -131,13 +131,9 @@ it('an ended workflow runs again from a step that is safe, and a filter does not
       ({ id, outcome }) => `${id} ${outcome === 'followed' ? 'waiting' : outcome}`,
     )
   await assert.rejects(bulk('--dry-run'), /select the workflows/)
-  assert.deepEqual(await bulk('--only compensated --dry-run'), [
-    'c selected',
-    'b selected',
-    'a refused',
-  ])
+  assert.deepEqual(await bulk('--only compensated --dry-run'), ['c selected', 'b selected'])
   assert.equal(did.length, 4)
-  assert.deepEqual(await bulk('--only compensated'), ['c waiting', 'b waiting', 'a refused'])
+  assert.deepEqual(await bulk('--only compensated'), ['c waiting', 'b waiting'])
   assert.equal(did.filter((name) => name === 'wire').length, 3)
 })
 

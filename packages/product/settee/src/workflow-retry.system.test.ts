@@ -146,7 +146,7 @@ it('a bulk retry reaches each workflow once, and omits refusals, children and ea
     'pay:parent:child1 omitted.child',
   ])
   bank.isDown = false
-  assert.deepEqual((await bulk()).slice(0, 2), ['a omitted.superseded', 'a waiting'])
+  assert.deepEqual((await bulk()).slice(0, 2), ['a waiting', 'declined omitted.refusal'])
   assert.deepEqual(bank.did, ['bank', 'bank'])
 })
 
@@ -156,15 +156,22 @@ it('a list marks a failed run after its retry, and no bulk retry runs it again',
   await using test = await openWorkflows(orchestrate(pay))
   await test.workflow('start pay a')
   assert.doesNotMatch(await test.workflow('list'), /earlier run/)
+  const { run } = await test.show('pay a')
   bank.isDown = false
   await test.workflow('retry pay a')
-  assert.match(await test.workflow('list --only failed'), /failed \(earlier run\)/)
+  assert.match(await test.workflow('list --only failed'), /^No workflows/)
+  assert.match(await test.workflow('list --only failed --id a'), /failed \(earlier run\)/)
   assert.match(await test.workflow('list'), /succeeded {2}.*\n.*failed \(earlier run\)/)
-  for (const [flags, outcome] of [
-    ['--only failed', 'omitted.superseded'],
-    ['--only failed --step bank', 'refused'],
+  for (const [step, outcome] of [
+    ['', 'omitted.superseded'],
+    ['bank', 'refused'],
   ]) {
-    const { items }: BulkResult = await test.ask(`workflow bulk retry pay ${flags}`)
+    const response = await fetch(`${test.url}/api/v1/workflow/bulk/retry`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ by: 'ada', workflow: '', ids: [`pay#${run}/a`], step }),
+    })
+    const { items } = (await response.json()) as BulkResult
     assert.equal(items[0]!.outcome, outcome)
   }
   assert.deepEqual(bank.did, ['bank'])

@@ -45,6 +45,8 @@ export const cursorField = v.optional(
 export const searchViewFields = {
   attributes: v.optional(v.record(string, string)),
   errorCode: v.optional(string),
+  /** Present if it is open, and its version is paused. */
+  isPaused: v.optional(boolean),
 }
 
 const maxAttributesLength = 8192
@@ -56,6 +58,7 @@ export const attributesField = filled(
   maxAttributesLength,
 )
 export const searchFields = {
+  group: filled('With --only stuck or reported: only those of the incident with this group.', 100),
   attributes: filled(
     'Only those with all these attributes, as NAME=VALUE,NAME=VALUE or in JSON.',
     maxAttributesLength,
@@ -77,15 +80,10 @@ export const ReportView = v.object({
   why: forOperators(string),
   /** The oldest ones. */
   ids: v.array(string),
+  /** Changes when a report is added or removed. */
+  digest: v.optional(number),
 })
 export type ReportView = ShownBy<typeof ReportView>
-
-export const reportListFields = {
-  limit: v.optional(
-    v.pipe(requestFields.whole('Number of ids for each cause.'), v.maxValue(100_000)),
-    10,
-  ),
-}
 
 // A value that a script has left empty must not select all reports.
 export const reportSelectionFields = {
@@ -98,4 +96,18 @@ export const reportSelectionFields = {
       v.nonEmpty('must not be empty'),
     ),
   ),
+}
+
+export const reportListFields = {
+  name: v.optional(text('Only the reports of the sagas or workflows with this name.')),
+  ...reportSelectionFields,
+  limit: v.optional(
+    v.pipe(requestFields.whole('Number of ids for each cause.'), v.maxValue(100_000)),
+    10,
+  ),
+}
+
+/** What an operator has seen of the reports that `dismissReports` ends. */
+export function summarizeReports(groups: readonly ReportView[]): unknown {
+  return groups.map(({ group, count, digest }) => `${group} ${count} ${digest}`).sort()
 }

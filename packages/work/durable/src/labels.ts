@@ -5,6 +5,7 @@ export const statusLabels = {
   'status.dead': 'Cannot be run',
   'status.troubled': 'Stuck',
   'status.queued': 'Waiting for a worker',
+  'status.paused': 'Paused',
   'status.running': 'Running',
   'status.resting': 'Waiting',
   'status.compensating': 'Compensating',
@@ -16,6 +17,11 @@ export const statusLabels = {
   'status.unknown': 'Outcome unknown',
   'status.skipped': 'Skipped',
 } as const
+
+/** Work of a paused version does not wait for a worker, but for an operator to resume it. */
+export function shownStatusOf(view: { status: string; isPaused?: boolean | undefined }): string {
+  return view.status === 'queued' && view.isPaused === true ? 'paused' : view.status
+}
 
 /** Events, requests and actions, by what has become of them. */
 export const signalLabels = {

@@ -18,7 +18,9 @@ interface Page {
 /** The methods that the overview needs. */
 export const contract = defineContract('settee.Durable', {
   definitions: method<object, readonly Version[]>({ http: 'GET /definitions' }),
-  reports: method<object, readonly ReportView[]>({ http: 'GET /reports' }),
+  reports: method<Partial<Record<'name' | 'group', string | undefined>>, readonly ReportView[]>({
+    http: 'GET /reports',
+  }),
 })
 
 export type SharedApi = Api<

@@ -27,7 +27,10 @@ export function CountsCard(props: {
   const to = `#/${props.api.module}s`
   const { data: reports = [] } = useAnswer(props.api as SharedApi, 'reports')
   const value = reports.reduce((sum, { count }) => sum + count, 0)
-  const reported = value === 0 ? [] : [{ name: t('reported'), value, to, tone: 'bad' as const }]
+  const reported =
+    value === 0
+      ? []
+      : [{ name: t('reported'), value, to: `${to}?only=reported`, tone: 'bad' as const }]
   return (
     <Card title={title} to={to}>
       <Loaded query={useVersions(props)}>

@@ -1,10 +1,11 @@
 /** Components that the pages of sagas and workflows share. */
 import type { Translate } from '@settee/console/internal/messages'
-import { Label, useServerNow, useMessages, type Tone } from '@settee/console/internal/web'
+import { Label, linkTo, useServerNow, useMessages, type Tone } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { WaitView } from '../src/api.ts'
 import { stepKeyOf } from '../src/core/step-key.ts'
 import { undoSuffix } from '../src/core/step-key.ts'
+import { shownStatusOf } from '../src/labels.ts'
 import { durablePageMessages } from './page-messages.ts'
 import './components.css'
 
@@ -19,6 +20,7 @@ const tones: Readonly<Record<string, Tone>> = {
   abandoned: 'bad',
   terminated: 'bad',
   queued: 'waiting',
+  paused: 'waiting',
   compensate: 'waiting',
   compensating: 'waiting',
   skipped: 'waiting',
@@ -33,16 +35,30 @@ export function toneOf(status: string): Tone {
 
 export function StatusLabel(props: {
   readonly status: string
+  readonly isPaused?: boolean | undefined
   readonly messages?: typeof durablePageMessages
 }): ReactNode {
-  const { status, messages = durablePageMessages } = props
+  const { messages = durablePageMessages } = props
+  const status = shownStatusOf(props)
   const { t } = useMessages(messages)
   return <Label tone={toneOf(status)}>{t.orElse(status, `status.${status}`)}</Label>
 }
 
+/** @param job the scheduler's name of the version, whose page has the button. */
+export function PausedNotice({ job }: { readonly job: string }): ReactNode {
+  const { t } = useMessages(durablePageMessages)
+  return (
+    <p className="toned-notice" data-tone="waiting">
+      {t('isPaused')} <a href={linkTo('/jobs/:job', { job })}>{t('isPaused.resume')}</a>
+    </p>
+  )
+}
+
 export function groupLabel(t: Translator, group: string): string {
   if (group === 'waiting') return t('status.resting')
-  return group === 'open' || group === 'stuck' ? t(group) : t.orElse(group, `status.${group}`)
+  return group === 'open' || group === 'stuck' || group === 'reported'
+    ? t(group)
+    : t.orElse(group, `status.${group}`)
 }
 
 export function stepLabel(t: Translator, step: string): string {

@@ -6,7 +6,7 @@ import {
   follow,
   UserText,
 } from '@settee/console/internal/web'
-import { Found, linkTo, RecordTable, SearchField } from '@settee/console/internal/web'
+import { Found, Label, linkTo, RecordTable, SearchField } from '@settee/console/internal/web'
 import { sinceAndUntilOf, timeRangeFields, timeRangeOf } from '@settee/console/internal/web'
 import { TimeRangePicker, useAnswer, useMessages, useServerNow } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
@@ -16,11 +16,15 @@ import { matchesName, parseFullName } from '../src/protocol/full-name.ts'
 import type { SharedApi } from './api.ts'
 import type { Named } from './api.ts'
 import { groupLabel, StatusLabel, Waits } from './components.tsx'
+import { ReportsPanel } from './dismiss-report.tsx'
 import { listPageOf, titleOf, useVersions, type KindView } from './kind.ts'
 
 type Item = Named<Record<'id' | 'version' | 'status' | 'why', string>> & {
   readonly startedAt: number
   readonly hasLaterRun?: boolean | undefined
+  readonly isDismissed?: boolean | undefined
+  readonly isPaused?: boolean | undefined
+  readonly isArchived?: boolean | undefined
   readonly waits: readonly WaitView[]
 }
 
@@ -34,7 +38,7 @@ interface ListProps<Row> extends PageProps {
   /** A further text filter: its field in the request and in the address, and its label. */
   readonly extraFilter?: { readonly field: string; readonly label: string }
   /** Precedes the id of a row. */
-  readonly renderMark?: (row: Row) => ReactNode
+  readonly renderMark?: (row: Row, rows: readonly Row[]) => ReactNode
   /** Shown above the table. */
   readonly renderActions?: (rows: readonly Row[], filter: ListFilter) => ReactNode
 }
@@ -42,47 +46,41 @@ interface ListProps<Row> extends PageProps {
 export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode {
   const { kind, fields, limit } = props
   const { t } = useMessages(kind.messages)
-  const columns = useColumns(props)
   const { [kind.name]: name = '', app, before } = fields
-  const groups = kind.groups.flatMap((one) => (one === 'open' ? [one, 'waiting'] : one))
-  const only = groups.find((one) => one === fields['only'])
+  const only = listGroups(kind).find((one) => one === fields['only'])
+  const group = only === 'stuck' || only === 'reported' ? fields['group'] || undefined : undefined
   const range = timeRangeOf(fields)
   const page = listPageOf(kind, name)
   const searches = useSearches(props)
   const texts = Object.fromEntries(searches.map(({ field }) => [field, fields[field] || undefined]))
-  const selection = { [kind.name]: name, only, app, ...texts }
+  const selection = { [kind.name]: name, only, group, app, ...texts }
   const filter = { ...selection, ...timeRangeFields(range) }
-  // The counts are kept for each version, so they would not match a list that is narrowed further.
-  const isNarrowed = Object.values({ ...texts, ...timeRangeFields(range) }).some(Boolean)
-  const countOf = useCounts(kind, name, app)
-  const links = [undefined, ...groups].map((group) => ({
-    to: linkTo(page, { ...filter, only: group }),
-    name: group === undefined ? t('all') : groupLabel(t, group),
-    isCurrent: group === only,
-    count: group === undefined || isNarrowed ? undefined : countOf(group),
-    isProblem: group === 'stuck',
-  }))
   const request: ListFilter = { ...selection, ...sinceAndUntilOf(range) }
   const query = useAnswer(kind.api as SharedApi, 'list', { ...request, before, limit }, true)
+  const hasArchived = (query.data?.items as readonly Item[] | undefined)?.some(
+    (one) => one.isArchived,
+  )
+  // The counts are kept for each version and omit the archive, so they would not match such a list.
+  const isNarrowed = Object.values({ group, ...texts, ...timeRangeFields(range) }).some(Boolean)
+  const countOf = useCounts(kind, name, app)
+  const links = [undefined, ...listGroups(kind)].map((one) => ({
+    to: linkTo(page, { ...filter, only: one, group: undefined }),
+    name: one === undefined ? t('all') : groupLabel(t, one),
+    isCurrent: one === only,
+    count:
+      one === undefined || isNarrowed || (one === only && hasArchived) ? undefined : countOf(one),
+    isProblem: one === 'stuck' || one === 'reported',
+  }))
   return (
     <>
       <div className="toolbar">
         <FilterLinks label={t('state')} links={links} />
-        <div className="toolbar durable-searches">
-          {searches.map(({ field, label }) => (
-            <SearchField
-              key={field}
-              label={label}
-              value={fields[field] ?? ''}
-              onChange={(next) =>
-                follow(linkTo(page, { ...filter, [field]: next }), { replace: true })
-              }
-            />
-          ))}
-        </div>
+        <Searches {...{ searches, page, filter }} />
         <TimeRangePicker page={page} fields={filter} range={range} presets={archivePresets} />
         {app && <a href={linkTo(page, { ...filter, app: undefined })}>{t('onlyApp', { app })}</a>}
+        {group && <a href={linkTo(page, { ...filter, group: undefined })}>{t('onlyGroup')}</a>}
       </div>
+      {only === 'reported' ? <ReportsPanel kind={kind} name={name} group={group} /> : null}
       <Found query={query}>
         {({ items, next, archive }) => {
           const rows = items as readonly Item[] as readonly Row[]
@@ -92,7 +90,7 @@ export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode
               {rows.length === 0 ? (
                 <p className="quiet">{t(next ? 'archive.searchOn' : 'none')}</p>
               ) : (
-                <RecordTable label={t('nav')} columns={columns} rows={rows} rowKey={props.pageOf} />
+                <InstanceTable {...props} rows={rows} />
               )}
               <ArchivePager
                 archive={archive}
@@ -107,6 +105,30 @@ export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode
       </Found>
     </>
   )
+}
+
+function Searches(props: {
+  readonly searches: ReturnType<typeof useSearches>
+  readonly page: string
+  readonly filter: Readonly<Record<string, unknown>>
+}): ReactNode {
+  const { searches, page, filter } = props
+  return (
+    <div className="toolbar durable-searches">
+      {searches.map(({ field, label }) => (
+        <SearchField
+          key={field}
+          label={label}
+          value={(filter[field] as string | undefined) ?? ''}
+          onChange={(next) => follow(linkTo(page, { ...filter, [field]: next }), { replace: true })}
+        />
+      ))}
+    </div>
+  )
+}
+
+function listGroups({ groups }: KindView): string[] {
+  return groups.flatMap((one) => (one === 'open' ? ['reported', one, 'waiting'] : one))
 }
 
 function useSearches<Row>({
@@ -127,24 +149,35 @@ function useCounts(kind: KindView, name: string, app = ''): (group: string) => n
   const versions = (useVersions(kind).data ?? [])
     .filter((one) => matchesName(name, parseFullName(titleOf(one))))
     .filter((one) => app === '' || one.app === app)
-  return (group) =>
-    versions.some(({ counts }) => group in counts)
+  // All versions and applications share their reports.
+  const isWhole = app === '' && !name.includes('@')
+  const { data: reports } = useAnswer(kind.api as SharedApi, 'reports')
+  return (group) => {
+    if (group === 'reported' && isWhole)
+      return reports
+        ?.filter((one) => name === '' || one.name === name)
+        .reduce((sum, { count }) => sum + count, 0)
+    return versions.some(({ counts }) => group in counts)
       ? versions.reduce((sum, { counts }) => sum + (counts[group] ?? 0), 0)
       : undefined
+  }
 }
 
-function useColumns<Row extends Item>({ kind, pageOf, renderMark }: ListProps<Row>): Column<Row>[] {
+function InstanceTable<Row extends Item>(
+  props: ListProps<Row> & { readonly rows: readonly Row[] },
+): ReactNode {
+  const { kind, rows, pageOf, renderMark } = props
   const { messages } = kind
   const { t, format } = useMessages(messages)
   const now = useServerNow()
-  return [
+  const columns: Column<Row>[] = [
     {
       key: 'id',
       title: t('id'),
       place: 'lead',
       render: (one) => (
         <span className="saga-lead">
-          {renderMark?.(one)}
+          {renderMark?.(one, rows)}
           <a href={pageOf(one)}>
             <UserText text={one.id} />
           </a>
@@ -155,7 +188,12 @@ function useColumns<Row extends Item>({ kind, pageOf, renderMark }: ListProps<Ro
       key: 'state',
       title: t('state'),
       place: 'mark',
-      render: ({ status }) => <StatusLabel status={status} messages={messages} />,
+      render: ({ status, isPaused, isDismissed }) =>
+        isDismissed ? (
+          <Label tone="calm">{t('dismissed', { status: groupLabel(t, status) })}</Label>
+        ) : (
+          <StatusLabel {...{ status, isPaused, messages }} />
+        ),
     },
     {
       key: 'saga',
@@ -182,4 +220,5 @@ function useColumns<Row extends Item>({ kind, pageOf, renderMark }: ListProps<Ro
       ),
     },
   ]
+  return <RecordTable label={t('nav')} columns={columns} rows={rows} rowKey={pageOf} />
 }

@@ -26,9 +26,3 @@ export function JsonField(props: {
     </div>
   )
 }
-
-/** With the same id, a request that is sent twice takes effect once. */
-export function createSignalId(): string {
-  // Browsers offer `crypto.randomUUID` only over HTTPS and on loopback.
-  return `console-${crypto.getRandomValues(new Uint32Array(4)).join('-')}`
-}

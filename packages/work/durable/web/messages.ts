@@ -1,5 +1,6 @@
 /** The shared messages that the overview needs. The others are in `page-messages.ts`. */
 import { defineMessages, translateCatalog } from '@settee/console/internal/messages'
+import type { MessageCatalog } from '@settee/kit/internal/messages'
 import { statusLabels } from '../src/labels.ts'
 import { stepMessages } from '../src/message-catalog.ts'
 
@@ -49,6 +50,7 @@ export const durableMessages = defineMessages(
     'status.dead': '无法运行',
     'status.troubled': '受阻',
     'status.queued': '等待执行器',
+    'status.paused': '已暂停',
     'status.running': '运行中',
     'status.resting': '等待中',
     'status.compensating': '补偿中',
@@ -65,3 +67,12 @@ export const durableMessages = defineMessages(
   },
   translateCatalog(stepMessages, stepMessagesInChinese),
 )
+
+/** Returns the catalog with English texts that name the console's controls instead of commands. */
+export function rewordForConsole<Catalog extends Pick<MessageCatalog, 'definitions'>>(
+  catalog: Catalog,
+  texts: Partial<Record<keyof Catalog['definitions'], string>>,
+): Catalog {
+  const reworded = Object.entries(texts).map(([code, text]) => [code, { text }] as const)
+  return { ...catalog, definitions: { ...catalog.definitions, ...Object.fromEntries(reworded) } }
+}

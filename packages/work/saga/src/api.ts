@@ -1,5 +1,6 @@
 /** The admin API of sagas, used by the console and the command line. */
 import { forOperators, countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
+import { withPreconditions } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
 import {
   attributesField,
@@ -11,6 +12,7 @@ import {
   ReportView,
   searchFields,
   searchViewFields,
+  summarizeReports,
   versionFields,
   waitFields,
 } from '@settee/durable/internal/api'
@@ -160,6 +162,9 @@ export const SagaDetail = v.object({
   awaitedEvents: v.array(AwaitedEvent),
   /** Events and actions that the saga has not processed yet. Their kind starts with `pending.`. */
   pending: v.array(EntryView),
+  /** How many events and actions it has received, and how many from operators were not refused. */
+  signalCount: v.optional(number),
+  operatorSignalCount: v.optional(number),
   entries: v.array(EntryView),
   ...diagnosisFields,
   /** Present only for an archived saga, whose version may have been removed. */
@@ -167,7 +172,7 @@ export const SagaDetail = v.object({
 })
 export type SagaDetail = ShownBy<typeof SagaDetail>
 
-const { text, flag, whole } = requestFields
+const { text, flag, whole, dryRun } = requestFields
 const saga = text('Name of the saga, as NAME or NAME@VERSION.')
 const ofSaga = { saga, id: text('Id of the saga, usually a business key.') }
 const json = (summary: string) => v.optional(text(summary, 32_768), '')
@@ -180,14 +185,14 @@ const ofStep = v.strictObject({ ...ofSaga, step: v.optional(step) })
 const ActionResult = v.object({ outcome: v.picklist(['followed', 'waiting']), saga: SagaView })
 export type ActionResult = ShownBy<typeof ActionResult>
 
-export const sagaApi = defineContract('settee.Saga', {
+const contract = defineContract('settee.Saga', {
   list: method({
     http: 'GET /sagas',
     summary:
       'List sagas: stuck ones first, then the oldest open ones, then ended and archived ones.',
     request: v.object({
       saga: v.optional(saga, ''),
-      only: v.optional(v.picklist([...groups, 'waiting'])),
+      only: v.optional(v.picklist([...groups, 'waiting', 'reported'])),
       app: v.optional(text('List only the sagas that this application orchestrates.')),
       id: v.optional(text('List only the sagas with this id.')),
       text: v.optional(text('Part of an id.')),
@@ -291,8 +296,18 @@ export const sagaApi = defineContract('settee.Saga', {
   dismissEnded: method({
     http: 'POST /definitions/:saga/dismiss',
     summary: 'Dismiss the unused events of all ended sagas with this name.',
-    request: v.strictObject({ saga }),
-    response: v.object({ count: number }),
+    maxBodyBytes: 2 ** 24,
+    request: v.strictObject({
+      saga,
+      ids: v.optional(
+        v.pipe(
+          v.array(text('An id.', 400)),
+          v.description('Only these sagas, such as those of a dry run; separated by commas.'),
+        ),
+      ),
+      dryRun,
+    }),
+    response: v.object({ count: number, ids: strings }),
   }),
   reports: method({
     http: 'GET /reports',
@@ -322,4 +337,36 @@ export const sagaApi = defineContract('settee.Saga', {
     }),
     response: SagaView,
   }),
+})
+
+/** The request is that of the saga's page, so that a dialog uses the response that is shown. */
+function onSaga(select: (detail: SagaDetail) => object) {
+  return {
+    read: 'show',
+    request: (action: Record<'saga' | 'id', string>) => ({ saga: action.saga, id: action.id }),
+    select: (detail: SagaDetail) => ({
+      startedAt: detail.startedAt,
+      operatorSignalCount: detail.operatorSignalCount ?? 0,
+      ...select(detail),
+    }),
+  } as const
+}
+
+/** The progress of a healthy saga is no conflict, unless it reaches a step that cannot be undone. */
+function selectState({ status: state, finalStep }: SagaDetail): object {
+  return { isStuck: state === 'troubled' || state === 'dead', finalStep }
+}
+
+export const sagaApi = withPreconditions(contract, {
+  signal: onSaga(() => ({})),
+  forward: onSaga(selectState),
+  compensate: onSaga(selectState),
+  skip: onSaga(selectState),
+  abandon: onSaga(selectState),
+  dismiss: onSaga(({ isReported = false, signalCount = 0 }) => ({ isReported, signalCount })),
+  dismissReports: {
+    read: 'reports',
+    request: ({ saga: name, id, group }) => ({ name, id, group }),
+    select: summarizeReports,
+  },
 })

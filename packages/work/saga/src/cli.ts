@@ -6,14 +6,14 @@ import {
   type ModuleCli,
 } from '@settee/boot/internal/cli'
 import {
+  defineReportCommands,
   renderDefinitions,
   renderPage,
   renderStart,
-  reportCommands,
 } from '@settee/durable/internal/cli'
-import { several } from '@settee/kit/internal'
-import type { sagaApi } from './api.ts'
+import { sagaApi } from './api.ts'
 import { checkCommand } from './cli/check.ts'
+import { dismissEndedCommand } from './cli/dismiss-ended.ts'
 import { renderActionResult, renderDefinition } from './cli/render.ts'
 import { renderSaga, renderSagas, renderSentEvent } from './cli/render.ts'
 
@@ -33,8 +33,8 @@ export const cli: ModuleCli<typeof sagaApi.methods> = {
     compensate: { render: renderActionResult },
     skip: { render: renderActionResult },
     dismiss: { render: renderActionResult },
-    dismissEnded: { render: ({ count }) => `Dismissed the events of ${several(count, 'saga')}.` },
-    ...reportCommands,
+    dismissEnded: dismissEndedCommand,
+    ...defineReportCommands('saga', sagaApi.methods.reports),
     erase: {
       render: ({ isFound }, { saga, id }) =>
         formatErasure(`the input and results of ${saga} ${quoteArgument(id)}`, isFound),

@@ -2,7 +2,7 @@
  * The saga module of the control plane. The scheduler stores the sagas; this module stores only the
  * archive of the ended ones.
  */
-import { defineModule, lazyHandlers, type Module } from '@settee/boot/internal'
+import { defineModule, lazyHandlers, type Module, type OutcomeSource } from '@settee/boot/internal'
 import { archiveSettings } from '@settee/boot/internal/archive'
 import { attachKind } from '@settee/durable/internal/server'
 import { sagaKind } from './admin/kind.ts'
@@ -24,6 +24,8 @@ export const saga: Module = defineModule({
       loadServices: () => import('./admin/services.ts'),
     })
     const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
-    return { ...lazyHandlers(sagaApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
+    const findOutcome: OutcomeSource['findOutcome'] = async (_change, pending) =>
+      (await import('./admin/late-outcomes.ts')).findOutcome(instances, pending as never)
+    return { ...lazyHandlers(sagaApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks, findOutcome }
   },
 })

@@ -18,8 +18,9 @@ export function labelKeyOf(action: string, step: string) {
   return step === '' ? 'compensate' : 'repeat'
 }
 
-export function Actions({ detail }: { readonly detail: SagaDetail }): ReactNode {
-  const [{ offers, awaitedEvents }, freeze] = useFrozenInDialog(detail)
+export function Actions(props: { readonly detail: SagaDetail }): ReactNode {
+  const [detail, freeze] = useFrozenInDialog(props.detail)
+  const { offers, awaitedEvents } = detail
   return (
     <div className="head-row head-row-end durable-actions">
       {awaitedEvents.map((awaited) => (
@@ -72,7 +73,10 @@ function ActionButton(props: {
       action={t(labelKey, values)}
       subject={`${saga} ${id}`}
       isPrimary={action === 'forward' || labelKey === 'repeat'}
-      onOpen={props.onOpen}
+      onOpen={() => {
+        props.onOpen()
+        setResult('')
+      }}
     >
       <p>{t(`${labelKey}.hint`, values)}</p>
       {labelKey === 'compensate' && finalStep !== '' ? (

@@ -131,7 +131,13 @@ function State({ box, ...props }: GraphProps & { readonly box: Box }): ReactNode
       )}
       {undo === '' ? null : (
         <p className="saga-line" title={undo}>
-          <span>↺ {t(undoVisit ? 'undo' : 'compensable')}</span> <StatusSymbol visit={undoVisit} />
+          <span>
+            ↺ {/* The line has no room for both the word and the attempts. */}
+            <span className={hasRetries(undoVisit) ? 'visually-hidden' : undefined}>
+              {t(undoVisit ? 'undo' : 'compensable')}
+            </span>
+          </span>{' '}
+          <StatusSymbol visit={undoVisit} />
         </p>
       )}
       {ways.length === 0 ? null : (
@@ -143,6 +149,10 @@ function State({ box, ...props }: GraphProps & { readonly box: Box }): ReactNode
   )
 }
 
+function hasRetries(visit: Visit | undefined): boolean {
+  return visit !== undefined && visit.attemptCount > visit.count
+}
+
 function StatusSymbol({
   visit,
   hasTimedOut = false,
@@ -152,11 +162,13 @@ function StatusSymbol({
 }): ReactNode {
   const { t } = useMessages(pageMessages)
   if (visit === undefined) return null
-  const { status, count } = visit
+  const { status, count, attemptCount } = visit
+  const label =
+    t(hasTimedOut ? 'status.timedOut' : `status.${status}`) + (count > 1 ? ` ×${count}` : '')
+  const text = hasRetries(visit) ? t('attempts', { status: label, count: attemptCount }) : label
   return (
-    <span className="saga-sign" data-tone={toneOf(status)}>
-      {statusSymbols[status]} {t(hasTimedOut ? 'status.timedOut' : `status.${status}`)}
-      {count > 1 ? ` ×${count}` : ''}
+    <span className="saga-sign" data-tone={toneOf(status)} title={text}>
+      {statusSymbols[status]} {text}
     </span>
   )
 }

@@ -1,29 +1,41 @@
 /** The saga messages that the overview needs. The others are in `page-messages.ts`. */
 import { defineMessages, translateCatalog } from '@settee/console/internal/messages'
-import { durableMessages, stepMessagesInChinese } from '@settee/durable/internal/web-messages'
+import { durableMessages, rewordForConsole } from '@settee/durable/internal/web-messages'
+import { stepMessagesInChinese } from '@settee/durable/internal/web-messages'
 import { messageCatalog } from '../src/message-catalog.ts'
+
+const catalog = rewordForConsole(messageCatalog, {
+  'saga.unrecorded':
+    'the step may have taken effect, but the barrier has no record of it; if it took effect, retry its compensation, otherwise skip that',
+})
 
 export const sagaMessages = defineMessages(
   {
     ...durableMessages.en,
     nav: 'Sagas',
     'timeline.saga': 'Saga: {status}',
+    'incident.failed':
+      'Saga "{saga}" ({ids}) has failed: {reason}; handle it manually, and dismiss the report',
+    'incident.other':
+      'Saga "{saga}" ({ids}) has ended with one of many different problems: {reason}; handle it manually, and dismiss the report',
+    'incident.dead':
+      'Saga "{saga}" ({ids}) cannot be run by its workers: {reason}; fix the cause, and press "Resume" on its page',
   },
   {
     ...durableMessages.zh,
     nav: 'Saga',
     'timeline.saga': 'Saga {status}',
+    'incident.failed': 'Saga“{saga}”（{ids}）已失败：{reason}；请手动处理后忽略该报告',
+    'incident.other':
+      'Saga“{saga}”（{ids}）因多种不同问题之一而结束：{reason}；请手动处理后忽略该报告',
+    'incident.dead':
+      '执行器无法运行 Saga“{saga}”（{ids}）：{reason}；请排除原因后在其页面点击“恢复”',
   },
   {
-    'incident.failed': 'Saga“{saga}”（{ids}）已失败：{reason}；手动处理后运行“{command}”',
-    'incident.other':
-      'Saga“{saga}”（{ids}）因多种不同问题之一而结束：{reason}；手动处理后运行“{command}”',
     'incident.troubled': 'Saga“{saga}”（{ids}）受阻：{reason}',
     'incident.undelivered':
       '已提交的信号或取消请求未能送达 Saga“{saga}”：{ids}；请手动处理，然后取消任务“{job}”中对应的触发',
     'incident.unhandledEvent': 'Saga“{saga}”（{ids}）有未使用的事件：{reason}',
-    'incident.dead':
-      '执行器无法运行 Saga“{saga}”（{ids}）：{reason}；请排除原因后运行 settee saga forward',
     'incident.unserved':
       '没有应用编排 Saga“{saga}”，仍有 {count} 个未结束；请运行该版本直至全部结束',
     'incident.full': '无法启动新的 Saga“{saga}”；请调高 --job.max-open 和 --job.max-open-size',
@@ -39,7 +51,7 @@ export const sagaMessages = defineMessages(
     'change.erase': '擦除了 {saga} {id} 的数据',
     'change.abandon': '放弃了 {saga} {id}',
   },
-  translateCatalog(messageCatalog, {
+  translateCatalog(catalog, {
     ...stepMessagesInChinese,
     'saga.actionRefused': '操作被拒绝：{error}',
     'saga.ended': 'Saga 已结束',
@@ -48,7 +60,7 @@ export const sagaMessages = defineMessages(
     'saga.notWaitingForEvent': 'Saga 未在步骤“{key}”处等待事件“{event}”，因此事件未被投递',
     'saga.unusedEvents': '没有步骤会处理事件 {names}；请手动处理后忽略',
     'saga.unrecorded':
-      '该步骤可能已生效，但屏障中没有记录；若已生效，请运行 settee saga compensate 撤销，否则请运行 settee saga skip',
+      '该步骤可能已生效，但屏障中没有记录；若已生效，请重试其补偿，否则请跳过该补偿',
     'saga.compensationRequested': '运维人员请求了补偿',
     'saga.cancelled': '应用取消了该 Saga：{reason}',
     'saga.stepFailed': '步骤“{key}”失败：{error}',

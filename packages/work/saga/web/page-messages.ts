@@ -37,7 +37,7 @@ export const pageMessages = extendMessages(
     kept: 'The counts omit archived sagas',
     unserved:
       'No application orchestrates this version now. The saga continues, and applies pending actions, when a worker connects.',
-    isPaused: 'This version is paused. To resume it, run: settee job resume saga:{saga}',
+    attempts: '{status}, {count} attempts',
     wasAbandoned:
       'An operator abandoned this saga. Steps that were completed and not compensated remain in effect.',
     graph: 'Graph',
@@ -109,7 +109,7 @@ export const pageMessages = extendMessages(
     noneInApplication: '该应用没有编排任何 Saga。',
     kept: '统计数不含已归档的 Saga',
     unserved: '目前没有应用编排此版本。执行器连接后，Saga 才会继续并执行待处理的操作。',
-    isPaused: '此版本已暂停。如需恢复，请运行：settee job resume saga:{saga}',
+    attempts: '{status}，{count} 次尝试',
     wasAbandoned: '运维人员已放弃此 Saga。已完成且未补偿的步骤保持生效。',
     graph: '流程图',
     noGraph: '没有应用声明此 Saga 的步骤，或步骤无法读取。',

@@ -10,8 +10,10 @@ export type Status = 'running' | 'resting' | 'halted' | 'reached' | 'succeeded' 
 
 export interface Visit {
   readonly status: Status
-  /** The number of calls, over all attempts and iterations. */
+  /** How often the state was visited, in iterations, branches and cycles. */
   readonly count: number
+  /** The number of calls in all those visits. */
+  readonly attemptCount: number
 }
 
 export interface Progress {
@@ -43,7 +45,7 @@ export function progressOf(
     taken.add(way)
     // These states write no log entries.
     if (next === undefined || !['compensate', 'succeed', 'fail'].includes(next.type)) return
-    visits.set(flow + way.to, { status: 'reached', count: 0 })
+    visits.set(flow + way.to, { status: 'reached', count: 0, attemptCount: 0 })
     if (isFinished) markTaken(next, '')
   }
   const stateEntries = entries.filter(({ state, kind }) => byId.has(state) && kind !== 'again')
@@ -55,12 +57,14 @@ export function progressOf(
     const { kind, step, state } = branchEntries.at(-1)!
     const id = step.endsWith(undoSuffix) ? state + undoSuffix : state
     const status = statusOf(kind, byId.get(state)!, isHalted, isOver || isFinished)
-    const previousVisit = visits.get(id) ?? { status, count: 0 }
+    const previousVisit = visits.get(id) ?? { status, count: 0, attemptCount: 0 }
+    const calls = branchEntries.filter((one) => one.kind === 'begin')
     // Successful iterations of a loop must not hide an unsuccessful iteration.
     visits.set(id, {
       status:
         status === 'succeeded' && isWithin('loop', states, state) ? previousVisit.status : status,
-      count: previousVisit.count + branchEntries.filter((one) => one.kind === 'begin').length,
+      count: previousVisit.count + new Set(calls.map((one) => one.step)).size,
+      attemptCount: previousVisit.attemptCount + calls.length,
     })
     for (const one of id === state ? branchEntries : [])
       if (one.kind.startsWith('end.') && (one.name !== '' || one.why === ''))

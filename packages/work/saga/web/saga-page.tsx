@@ -19,6 +19,7 @@ import {
 import {
   FailurePanel,
   LogPanel,
+  PausedNotice,
   StatusLabel,
   stepLabel,
   toneOf,
@@ -94,7 +95,6 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
     t.text(detail.why),
     status === 'abandoned' && t('wasAbandoned'),
     endedAt === null && detail.workerCount === 0 && t('unserved'),
-    endedAt === null && detail.isPaused && t('isPaused', { saga }),
   ]
   return (
     <div className="panel stack durable-text">
@@ -109,6 +109,7 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
           {notice}
         </p>
       ))}
+      {endedAt === null && detail.isPaused ? <PausedNotice job={`saga:${saga}`} /> : null}
       <div>
         <Waits {...detail} />
         <div role="status">

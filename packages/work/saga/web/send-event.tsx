@@ -1,6 +1,6 @@
 /** The button that sends a waiting saga its event. */
 import { ReasonDialog, useMessages } from '@settee/console/internal/web'
-import { createSignalId, JsonField } from '@settee/durable/internal/web'
+import { JsonField } from '@settee/durable/internal/web'
 import { useState, type ReactNode } from 'react'
 import type { AwaitedEvent, SagaDetail } from '../src/api.ts'
 import { sagas } from './api.ts'
@@ -14,13 +14,12 @@ export function SendEvent(props: {
   const { t } = useMessages(pageMessages)
   const { saga, id } = props.detail
   const { step, event, hasSchema, type } = props.awaited
-  // The id changes only with the data, so a request that is sent twice stores one event.
-  const [{ value, signalId }, setDraft] = useState(() => draftOf(''))
+  const [value, setValue] = useState('')
   return (
     <ReasonDialog
       api={sagas}
       method="signal"
-      request={{ saga, id, event, step, signalId, value: value.trim() }}
+      request={{ saga, id, event, step, value: value.trim() }}
       action={t('signal', { event })}
       subject={`${saga} ${id}`}
       isPrimary
@@ -32,15 +31,11 @@ export function SendEvent(props: {
         hint={t('signal.unrecorded')}
         type={type}
         value={value}
-        onChange={(next) => setDraft(draftOf(next))}
+        onChange={setValue}
       />
       <p className="toned-notice" data-tone={hasSchema ? 'calm' : 'waiting'}>
         {t(hasSchema ? 'signal.schema' : 'signal.noSchema')}
       </p>
     </ReasonDialog>
   )
-}
-
-function draftOf(value: string): { readonly value: string; readonly signalId: string } {
-  return { value, signalId: createSignalId() }
 }

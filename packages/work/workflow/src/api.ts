@@ -1,251 +1,40 @@
 /** The admin API of workflows, used by the console and the command line. */
-import { forOperators, countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
+import { countUpTo, requestFields, withPreconditions } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
 import {
   attributesField,
   cursorField,
   defaultListLimit,
-  diagnosisFields,
   reportListFields,
   reportSelectionFields,
   ReportView,
   searchFields,
-  searchViewFields,
-  versionFields,
-  waitFields,
+  summarizeReports,
 } from '@settee/durable/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
+import { ActionResult, BulkResult, DefinitionView, groups } from './views-api.ts'
+import { HistoryPart, WorkflowDetail, WorkflowView } from './views-api.ts'
+
+export { DefinitionView, endings, groups, omissions } from './views-api.ts'
+export type { ActionResult, Attempts, BulkResult, HistoryPart, Offer } from './views-api.ts'
+export type { SignalView, StepView, ValueView, WorkflowDetail, WorkflowView } from './views-api.ts'
 
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
-const [strings, instant] = [v.array(string), v.nullable(number)]
-
-/**
- * The final statuses. `failed` means that nothing had to be compensated, and `terminated` that an
- * operator ended the workflow without its code.
- */
-export const endings = ['succeeded', 'compensated', 'failed', 'cancelled', 'terminated'] as const
-/** For counts and filters. `stuck` has the open workflows whose status is `troubled` or `dead`. */
-export const groups = ['stuck', 'open', ...endings] as const
-
-export const DefinitionView = v.object({ workflow: string, ...versionFields })
-export type DefinitionView = ShownBy<typeof DefinitionView>
-
-/** Another workflow: a parent, a child, or the receiver of an event. */
-const Relative = v.object({ workflow: string, id: string })
-
-const WorkflowView = v.object({
-  workflow: string,
-  version: string,
-  id: string,
-  /** Identifies one run of this id. `continueAsNew` and the retry of an ended workflow add a run. */
-  run: number,
-  /**
-   * `dead`: too many attempts of workers have failed. `troubled`: it needs an operator. `queued`: it
-   * waits for a worker. `resting`: it waits for a time, an event or a child. `continued`: the next
-   * generation has taken over.
-   */
-  // prettier-ignore
-  status: v.picklist(['dead', 'troubled', 'queued', 'running', 'resting', 'compensating', 'unreadable', 'continued', ...endings]),
-  why: forOperators(string),
-  startedAt: number,
-  endedAt: instant,
-  /** Present if the workflow was read from the archive. */
-  isArchived: v.optional(boolean),
-  /** In a list: the run has not succeeded, and its id is known to have a later one, such as a retry. */
-  hasLaterRun: v.optional(boolean),
-  ...searchViewFields,
-  stepCount: number,
-  /** The oldest ten open operations. `event` can also be the id of a child, or the name of a limit. */
-  waits: v.array(
-    v.object({
-      ...waitFields,
-      kind: v.picklist([
-        'call',
-        'retry',
-        'sleep',
-        'event',
-        'child',
-        'person',
-        'condition',
-        'limit',
-      ]),
-    }),
-  ),
-  awaitedEvents: strings,
-})
-export type WorkflowView = ShownBy<typeof WorkflowView>
-
-/** An input, a result, or the data of an event. */
-const ValueView = v.object({
-  /** Names the value for the method `value`. */
-  source: string,
-  /** The length of its stored text, in characters. */
-  length: number,
-  /** As the method `value` returns it. Absent if the value is large. */
-  text: v.optional(string),
-})
-export type ValueView = ShownBy<typeof ValueView>
-
-/** The last ten attempts of a step or of its compensation. */
-const Attempts = v.object({
-  count: number,
-  items: v.array(
-    v.object({
-      startedAt: number,
-      endedAt: instant,
-      /** `failed` means that the attempt certainly had no effect. */
-      status: v.picklist(['running', 'succeeded', 'failed', 'unknown', 'skipped']),
-      why: string,
-    }),
-  ),
-})
-export type Attempts = ShownBy<typeof Attempts>
-
-/** An operation of `flow`. */
-const StepView = v.object({
-  /** Such as `charge#3` or `waitFor(paid)#1`. */
-  step: string,
-  kind: v.picklist(['step', 'sleep', 'wait', 'child', 'start', 'signal', 'scope', 'condition']),
-  /** `halted` means that the workflow ended while the operation was open. */
-  // prettier-ignore
-  status: v.picklist(['running', 'resting', 'troubled', 'halted', 'succeeded', 'skipped', 'failed', 'unknown', 'timedOut', 'cancelled', 'compensating', 'compensated']),
-  why: string,
-  startedAt: number,
-  endedAt: instant,
-  /** When a sleep ends, or a wait times out. */
-  until: instant,
-  isPivot: boolean,
-  attempts: Attempts,
-  compensation: Attempts,
-  target: v.optional(Relative),
-  value: v.optional(ValueView),
-  /** The last report of a step that has not succeeded. */
-  progress: v.optional(ValueView),
-  /** Empty if the workflow can run again from this step, else the reason. Null for other kinds. */
-  retryRefusal: v.nullable(string),
-})
-export type StepView = ShownBy<typeof StepView>
-
-/** An unread or refused event, or an action that an operator or application has requested. */
-const SignalView = v.object({
-  at: number,
-  /** `heard`, `pending`, `refused` or `answered`, a dot, and `event`, `request` or an action. */
-  kind: string,
-  step: string,
-  /** The name of the event, or who requested the action. */
-  name: string,
-  why: string,
-  answer: v.optional(ValueView),
-  value: v.optional(ValueView),
-})
-export type SignalView = ShownBy<typeof SignalView>
-
-/** An available action. With an empty `step` it applies to the whole workflow. */
-const Offer = v.object({
-  action: v.picklist(['retry', 'skip', 'dismiss', 'cancel', 'terminate']),
-  step: string,
-})
-export type Offer = ShownBy<typeof Offer>
-
-const WorkflowDetail = v.object({
-  ...WorkflowView.entries,
-  /** How often the workflow had continued as new before this run. */
-  generation: number,
-  /** From 1. Present if the workflow was started with `ifEnded`. */
-  runNumber: v.optional(number),
-  /** When its time limit passes. */
-  deadlineAt: v.optional(number),
-  /** False if the id has a later run. Actions apply only to the latest one. */
-  isLatest: boolean,
-  /** Present if a retry without a step gives the failing steps their next attempt. */
-  canRepeat: v.optional(boolean),
-  /** False if the history, or its large values, are no longer stored. */
-  isComplete: boolean,
-  /** Present if an operator has erased the input, the result and the history. */
-  isErased: v.optional(boolean),
-  /** Present while the id has a report, which `dismiss` ends. */
-  isReported: v.optional(boolean),
-  parent: v.optional(Relative),
-  input: v.optional(ValueView),
-  result: v.optional(ValueView),
-  error: v.optional(ValueView),
-  customStatus: v.optional(ValueView),
-  traceId: string,
-  workerCount: number,
-  isPaused: boolean,
-  /** A pivot step that may have taken effect; empty if there is none. */
-  pivot: string,
-  offers: v.array(Offer),
-  /**
-   * Present if a retry without a step continues the workflow at the operation `from`. If that is
-   * empty, the retry runs the deployed code against the history now.
-   */
-  retry: v.optional(v.object({ from: string, hasRefused: boolean, risk: v.optional(string) })),
-  ...diagnosisFields,
-  /** The data of the awaited events, as far as their schemas describe it. */
-  eventTypes: v.optional(v.array(v.object({ event: string, type: string }))),
-  /** The newest 50. */
-  signals: v.array(SignalView),
-  operationCount: number,
-  /** The number of the first operation in `steps`, counted from 1. */
-  from: number,
-  steps: v.array(StepView),
-})
-export type WorkflowDetail = ShownBy<typeof WorkflowDetail>
-
-/** A part of one open history. The parts of a history follow each other, and have the same `run`. */
-const HistoryPart = v.object({
-  id: string,
-  run: number,
-  generation: number,
-  /** Only in the first part. */
-  payload: v.optional(string),
-  entries: strings,
-  signals: v.array(v.object({ at: number, text: string })),
-  isLast: boolean,
-  /** Why the history cannot be read. */
-  problem: v.optional(string),
-})
-export type HistoryPart = ShownBy<typeof HistoryPart>
-
-/**
- * `followed` means that the action was applied, and `waiting` that it is stored until a worker reads
- * it. A refused action is reported as an error.
- */
-const ActionResult = v.object({
-  outcome: v.picklist(['followed', 'waiting']),
-  workflow: WorkflowView,
-})
-export type ActionResult = ShownBy<typeof ActionResult>
-
-/** A bulk retry without a step omits earlier runs, and by default ended children and refusals. */
-export const omissions = ['omitted.superseded', 'omitted.child', 'omitted.refusal'] as const
-
-const BulkResult = v.object({
-  items: v.array(
-    v.object({
-      ...Relative.entries,
-      /** A dry run reports `selected`. */
-      outcome: v.picklist(['selected', 'followed', 'waiting', 'refused', ...omissions]),
-      why: string,
-    }),
-  ),
-  /** Pass this as `before` to continue; null if no further workflow matches. */
-  next: v.nullable(string),
-})
-export type BulkResult = ShownBy<typeof BulkResult>
-
 const bulkActions = ['signal', 'cancel', 'terminate', 'retry', 'dismiss'] as const
 const maxBulkCount = 500
 /** Keeps each request short, also if its workflows are read from the archive. */
 export const workflowsPerRequest = 25
+export const stepsPerPage = 100
 
 const { text, flag, whole, dryRun } = requestFields
 const maxBodyBytes = 2 ** 24
 const workflow = text('Name of the workflow, as NAME or NAME@VERSION.')
 const acceptRisk = flag(
   'Retry although that may repeat steps that have succeeded or the work of a child, or overlook what the code did after the failure.',
+)
+const includeDismissed = flag(
+  'Retry also if the report was dismissed, although the work may have been done manually.',
 )
 const ofWorkflow = { workflow, id: text('Id of the workflow, usually a business key.') }
 const ofRun = {
@@ -257,9 +46,10 @@ const ofRun = {
 const json = (summary: string) => v.optional(text(summary, 2 ** 23), '')
 const step = text('Name of the step, as "settee workflow show" prints it.', 2000)
 const signalId = v.optional(text('Deduplication id: a request with the same id has effect once.'))
+const early = flag('Store the event although its name is almost that of an awaited event.')
 const withoutCleanUp = flag('Confirm that no clean-up and no compensation runs. Required.')
 const filterFields = {
-  only: v.optional(v.picklist([...groups, 'waiting'])),
+  only: v.optional(v.picklist([...groups, 'waiting', 'reported'])),
   awaits: v.optional(text('Only the workflows that are waiting for this event.')),
   app: v.optional(text('Only the workflows that this application orchestrates.')),
   text: v.optional(text('Part of an id.')),
@@ -268,7 +58,9 @@ const filterFields = {
   before: cursorField,
 }
 
-export const workflowApi = defineContract('settee.Workflow', {
+export const workflowFilterNames = Object.keys(filterFields)
+
+const contract = defineContract('settee.Workflow', {
   list: method({
     http: 'GET /workflows',
     summary: 'List workflows: stuck ones first, then the oldest open ones, then the ended ones.',
@@ -301,7 +93,7 @@ export const workflowApi = defineContract('settee.Workflow', {
     request: v.object({
       ...ofRun,
       from: v.optional(whole('Number of the first step to show. Default: the last page.')),
-      limit: countUpTo(500, 100),
+      limit: countUpTo(500, stepsPerPage),
     }),
     response: WorkflowDetail,
   }),
@@ -367,9 +159,17 @@ export const workflowApi = defineContract('settee.Workflow', {
       ...ofWorkflow,
       event: text('Name of the event.'),
       value: json('As JSON.'),
+      step: v.optional(text('Refuse the event unless this wait is open and awaits it.', 2000)),
+      early,
       signalId,
     }),
     response: v.object({ ...ActionResult.entries, isNew: boolean }),
+  }),
+  withdraw: method({
+    http: 'POST /workflows/:workflow/:id/withdraw',
+    summary: "Take back an operator's event that is unread, or whose data has stopped the code.",
+    request: v.strictObject({ ...ofWorkflow, event: text('Name of the event.') }),
+    response: ActionResult,
   }),
   cancel: method({
     http: 'POST /workflows/:workflow/:id/cancel',
@@ -413,7 +213,13 @@ export const workflowApi = defineContract('settee.Workflow', {
   retry: method({
     http: 'POST /workflows/:workflow/:id/retry',
     summary: 'Continue a failed or stuck workflow, or with --step run it again from that step.',
-    request: v.strictObject({ ...ofWorkflow, step: v.optional(step), acceptRisk, signalId }),
+    request: v.strictObject({
+      ...ofWorkflow,
+      step: v.optional(step),
+      acceptRisk,
+      includeDismissed,
+      signalId,
+    }),
     response: ActionResult,
   }),
   skip: method({
@@ -433,14 +239,14 @@ export const workflowApi = defineContract('settee.Workflow', {
   bulk: method({
     http: 'POST /bulk/:action',
     summary: 'Apply an action to all workflows that match a filter, or to a list of ids.',
-    maxBodyBytes: 2 ** 18,
+    maxBodyBytes: 2 ** 20,
     request: v.strictObject({
       action: v.picklist(bulkActions),
       workflow,
       // If `workflow` is empty, each is `NAME/ID`, or `NAME#RUN/ID` to require the latest run.
       ids: v.optional(
         v.pipe(
-          v.array(text('An id.', 400)),
+          v.array(text('An id.', 1000)),
           v.maxLength(maxBulkCount),
           v.description('The ids, in place of a filter; separated by commas.'),
         ),
@@ -459,13 +265,61 @@ export const workflowApi = defineContract('settee.Workflow', {
         'For retry: also continue ended workflows that another one has started.',
       ),
       acceptRisk,
+      includeDismissed,
       includeRefused: flag('For retry: also continue the workflows that have ended by a refusal.'),
       event: v.optional(text('For signal: the name of the event.')),
       value: json('For signal: the data of the event, as JSON.'),
+      early,
       withoutCleanUp: flag('For terminate: confirm that no clean-up and no compensation runs.'),
       signalId,
       dryRun,
     }),
     response: BulkResult,
   }),
+})
+
+/** The request is that of the workflow's page, so that a dialog uses the response that is shown. */
+function onWorkflow(select: (detail: WorkflowDetail) => object) {
+  return {
+    read: 'show',
+    request: (action: Record<'workflow' | 'id', string>) => ({
+      workflow: action.workflow,
+      id: action.id,
+      limit: stepsPerPage,
+    }),
+    select: (detail: WorkflowDetail) => ({
+      runNumber: detail.runNumber ?? 1,
+      operatorSignalCount: detail.operatorSignalCount ?? 0,
+      ...select(detail),
+    }),
+  } as const
+}
+
+/** The progress of a healthy workflow is no conflict. */
+function selectState({ status, endedAt, run }: WorkflowDetail): object {
+  return { isStuck: status === 'troubled' || status === 'dead', endedRun: endedAt && run }
+}
+
+export const workflowApi = withPreconditions(contract, {
+  signal: onWorkflow(() => ({})),
+  withdraw: onWorkflow(selectState),
+  cancel: onWorkflow(selectState),
+  terminate: onWorkflow(selectState),
+  skip: onWorkflow(selectState),
+  retry: onWorkflow((detail) => ({
+    ...selectState(detail),
+    from: detail.retry?.from ?? null,
+    hasRisk: detail.retry?.risk !== undefined,
+    isDismissed: detail.isDismissed === true,
+  })),
+  dismiss: onWorkflow((detail) => ({
+    ...selectState(detail),
+    isReported: detail.isReported === true,
+    eventCount: detail.eventCount ?? 0,
+  })),
+  dismissReports: {
+    read: 'reports',
+    request: ({ workflow: name, id, group }) => ({ name, id, group }),
+    select: summarizeReports,
+  },
 })

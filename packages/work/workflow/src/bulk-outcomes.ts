@@ -1,4 +1,4 @@
-/** Counts the outcomes of a bulk action, for the change log, the command line and the console. */
+/** Reads the outcomes of a bulk action, for the change log, the command line and the console. */
 import { omissions, type BulkResult } from './api.ts'
 
 type Item = BulkResult['items'][number]
@@ -14,6 +14,26 @@ interface OutcomeCounts {
 
 export function isApplied({ outcome }: Item): boolean {
   return outcome === 'selected' || outcome === 'followed' || outcome === 'waiting'
+}
+
+/** Returns the entry of `ids` for a workflow. For an ended run, the server checks that it is the latest. */
+export function pathOf({ workflow, id, run }: Pick<Item, 'workflow' | 'id' | 'run'>): string {
+  return `${workflow}${run === undefined ? '' : `#${run}`}/${id}`
+}
+
+/** Returns the entries of `ids` for exactly what a dry run has selected. */
+export function listSelected(items: readonly Item[]): string[] {
+  return [...new Set(items.filter(isApplied).map(pathOf))]
+}
+
+export interface BulkChange {
+  readonly action: string
+  readonly ids: readonly string[]
+  readonly refused: number
+}
+
+export function describeBulk({ action, ids, refused }: BulkChange): string {
+  return `requested ${action} for ${ids.length} workflow${ids.length === 1 ? '' : 's'}; ${refused} refused`
 }
 
 export function countOutcomes(items: readonly Item[]): OutcomeCounts {

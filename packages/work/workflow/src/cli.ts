@@ -2,18 +2,20 @@
 import {
   formatErasure,
   paragraphs,
+  quoteArgument,
   quoteName,
   readTimeRange,
   type ModuleCli,
 } from '@settee/boot/internal/cli'
 import {
+  confirmOptions,
+  defineReportCommands,
   renderDefinitions,
   renderPage,
   renderStart,
-  reportCommands,
 } from '@settee/durable/internal/cli'
 import { printable, several } from '@settee/kit/internal'
-import type { workflowApi } from './api.ts'
+import { workflowApi } from './api.ts'
 import { runBulk, splitIds } from './cli/bulk.ts'
 import { checkCommand } from './cli/check.ts'
 import { renderActionResult, renderWorkflow, renderWorkflows } from './cli/render.ts'
@@ -38,9 +40,19 @@ export const cli: ModuleCli<typeof workflowApi.methods> = {
           outcome === 'followed'
             ? `The workflow has consumed the event ${quoteName(event)}.`
             : `Stored the event ${quoteName(event)}. The workflow receives it when it waits for that event.`
-        return paragraphs(message, renderWorkflows([workflow]))
+        const { awaitedEvents } = workflow
+        const isEarly = outcome === 'waiting' && !awaitedEvents.includes(event)
+        const awaited = awaitedEvents.map((name) => quoteName(name)).join(', ') || 'no event'
+        const target = [workflow.workflow, workflow.id, event].map((one) => quoteArgument(one))
+        return paragraphs(
+          message,
+          isEarly &&
+            `It now waits for ${awaited}. To take the event back: settee workflow withdraw ${target.join(' ')}`,
+          renderWorkflows([workflow]),
+        )
       },
     },
+    withdraw: { render: renderActionResult },
     cancel: { render: renderActionResult },
     terminate: {
       render: ({ childCount, workflow }) =>
@@ -49,7 +61,7 @@ export const cli: ModuleCli<typeof workflowApi.methods> = {
           renderWorkflows([workflow]),
         ),
     },
-    ...reportCommands,
+    ...defineReportCommands('workflow', workflowApi.methods.reports),
     erase: {
       render: ({ isFound }, { workflow, id }) =>
         formatErasure(`the input and results of ${workflow} ${quoteName(id)}`, isFound),
@@ -58,6 +70,7 @@ export const cli: ModuleCli<typeof workflowApi.methods> = {
     skip: { render: renderActionResult },
     dismiss: { render: renderActionResult },
     bulk: {
+      options: confirmOptions,
       completeRequests: (requests) => requests.map(readTimeRange).map(splitIds),
       run: runBulk,
     },

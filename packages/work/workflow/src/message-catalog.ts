@@ -130,6 +130,17 @@ export const messageCatalog = defineMessageCatalog({
   },
   'workflow.endedWithProblem': { text: 'the workflow ended as {status}, but {error}' },
   'workflow.noUnusedEvents': { text: 'the workflow has no unused events' },
+  'workflow.dismissed': {
+    text: 'its report was dismissed, so its work may have been done manually; to run it anyway, add --include-dismissed',
+  },
+  'workflow.similarEvent': {
+    text: 'it waits for event "{awaited}", not "{event}"; to store this one for a later wait, add --early',
+  },
+  'workflow.notWaitingForEvent': { text: 'it is not waiting for event "{event}" at "{key}"' },
+  'workflow.notWithdrawable': {
+    text: 'no event "{event}" of an operator is unread, or has stopped the code before a further step began',
+  },
+  'workflow.eventWithdrawn': { text: 'an operator has taken the event back' },
   'workflow.superseded': { text: 'this id has a later run' },
   'workflow.incomplete': { text: 'its history is no longer stored completely' },
   'workflow.erased': { text: 'an operator has erased its history' },

@@ -2,7 +2,7 @@
  * The workflow module of the control plane. The scheduler stores the workflows; this module stores
  * only the archive of the ended ones.
  */
-import { defineModule, lazyHandlers, type Module } from '@settee/boot/internal'
+import { defineModule, lazyHandlers, type Module, type OutcomeSource } from '@settee/boot/internal'
 import { archiveSettings } from '@settee/boot/internal/archive'
 import { attachKind, type Instances, type Service } from '@settee/durable/internal/server'
 import { workflowKind } from './admin/kind.ts'
@@ -54,7 +54,9 @@ export function defineWorkflowModule(loadExtension: () => Promise<WorkflowExtens
       instances.monitor.scheduler.histories.requests.findArchived = async (...search) =>
         (await import('./admin/archived-requests.ts')).findArchivedRequest(instances, ...search)
       const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
-      return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
+      const findOutcome: OutcomeSource['findOutcome'] = async (_change, pending) =>
+        (await import('./admin/late-outcomes.ts')).findOutcome(instances, pending as never)
+      return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks, findOutcome }
     },
   })
 }

@@ -1,7 +1,6 @@
 /** The buttons for the actions on one workflow. Each dialog explains the consequences. */
 import { EraseButton, follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
 import {
-  createSignalId,
   DismissReportButton,
   JsonField,
   stepLabel,
@@ -10,7 +9,7 @@ import {
 import { useState, type ReactNode } from 'react'
 import type { Offer, WorkflowDetail } from '../src/api.ts'
 import { linkToWorkflow, workflows } from './api.ts'
-import { EventFields, RiskChoice } from './fields.tsx'
+import { CheckField, EventFields, isEventReady } from './fields.tsx'
 import { workflowMessages } from './messages.ts'
 
 interface ActionProps {
@@ -51,18 +50,19 @@ function RetryButton({ detail, onOpen }: ActionProps): ReactNode {
   const { t } = useMessages(workflowMessages)
   const { workflow, id } = detail
   const { from, hasRefused, risk } = detail.retry!
-  const [signalId, setSignalId] = useState('')
+  const consent = useRetryConsent(detail)
   return (
     <ReasonDialog
       api={workflows}
       method="retry"
-      request={{ workflow, id, signalId, acceptRisk: risk !== undefined }}
+      request={{ workflow, id, ...consent.fields, ...(risk !== undefined && { acceptRisk: true }) }}
       action={t('bulk.retry')}
       subject={`${workflow} ${id}`}
-      isPrimary
+      isPrimary={detail.isDismissed !== true}
+      isReady={consent.isGiven}
       onOpen={() => {
         onOpen()
-        setSignalId(createSignalId())
+        consent.reset()
       }}
       onDone={() => follow(linkToWorkflow(detail))}
     >
@@ -77,34 +77,69 @@ function RetryButton({ detail, onOpen }: ActionProps): ReactNode {
           {t('retry.refused')}
         </p>
       ) : null}
+      {consent.dismissalChoice}
+      {from !== '' && risk === undefined ? consent.riskChoice : null}
       {detail.parent && detail.endedAt !== null ? <p>{t('rewind.parent')}</p> : null}
     </ReasonDialog>
   )
 }
 
+/** Without these choices, the control plane refuses a retry that may repeat work, and says why. */
+function useRetryConsent({ isDismissed = false }: WorkflowDetail) {
+  const { t } = useMessages(workflowMessages)
+  const none = { acceptRisk: false, includeDismissed: false }
+  const [fields, setFields] = useState(none)
+  return {
+    fields,
+    isGiven: fields.includeDismissed || !isDismissed,
+    reset: () => setFields(none),
+    riskChoice: (
+      <CheckField
+        label={t('rewind.acceptRisk')}
+        isChecked={fields.acceptRisk}
+        onChange={(acceptRisk) => setFields({ ...fields, acceptRisk })}
+      />
+    ),
+    dismissalChoice: isDismissed && (
+      <div className="toned-notice" data-tone="bad">
+        <p>{t('wasDismissed')}</p>
+        <CheckField
+          label={t('retry.includeDismissed')}
+          isChecked={fields.includeDismissed}
+          onChange={(includeDismissed) => setFields({ ...fields, includeDismissed })}
+        />
+      </div>
+    ),
+  }
+}
+
 function SendEvent({ detail, onOpen }: ActionProps): ReactNode {
   const { t } = useMessages(workflowMessages)
-  const { workflow, id, awaitedEvents } = detail
-  const [draft, setDraft] = useState({ event: '', value: '', signalId: '' })
+  const { workflow, id, awaitedEvents, waits } = detail
+  const [draft, setDraft] = useState({ event: '', value: '', early: false })
+  // If that wait times out while the dialog is open, the event must not reach a later one.
+  const wait = waits.find(
+    ({ kind, event }) => kind === 'event' && event.split(', ').includes(draft.event),
+  )
   return (
     <ReasonDialog
       api={workflows}
       method="signal"
-      request={{ workflow, id, ...draft, value: draft.value.trim() }}
+      request={{ workflow, id, ...draft, value: draft.value.trim(), step: wait?.step }}
       action={t('send')}
       subject={`${workflow} ${id}`}
       isPrimary={awaitedEvents.length > 0 && !detail.retry}
-      isReady={draft.event !== ''}
+      isReady={isEventReady(draft, awaitedEvents)}
       onOpen={() => {
         onOpen()
-        setDraft({ event: awaitedEvents[0] ?? '', value: '', signalId: createSignalId() })
+        setDraft({ event: awaitedEvents[0] ?? '', value: '', early: false })
       }}
     >
       <EventFields
         draft={draft}
         awaitedEvents={awaitedEvents}
         eventTypes={detail.eventTypes}
-        onChange={(next) => setDraft({ ...next, signalId: createSignalId() })}
+        onChange={setDraft}
       />
     </ReasonDialog>
   )
@@ -112,7 +147,8 @@ function SendEvent({ detail, onOpen }: ActionProps): ReactNode {
 
 function labelKeyOf({ action, step }: Offer) {
   if (action === 'retry') return step === '' ? 'revive' : action
-  if (action === 'cancel') return step === '' ? action : 'cancelPivot'
+  if (action === 'cancel' && step !== '')
+    return step.startsWith('child(') ? 'cancelChild' : 'cancelPivot'
   return action === 'skip' && step.endsWith('!undo') ? 'skipUndo' : action
 }
 
@@ -134,14 +170,17 @@ function OfferButton({
       request={{
         workflow,
         id,
-        ...(step !== '' && { step }),
+        ...(step !== '' && (action === 'withdraw' ? { event: step } : { step })),
         ...(result.trim() !== '' && { result }),
         ...(action === 'terminate' && { withoutCleanUp: true }),
       }}
       action={t(labelKey, values)}
       subject={`${workflow} ${id}`}
       isPrimary={action === 'retry'}
-      onOpen={onOpen}
+      onOpen={() => {
+        onOpen()
+        setResult('')
+      }}
     >
       <p>{t(`${labelKey}.hint`, values)}</p>
       {labelKey === 'skip' && !step.startsWith('sleep(') ? (
@@ -163,20 +202,21 @@ export function RewindButton(props: {
   const { t } = useMessages(workflowMessages)
   const { detail, step } = props
   const { workflow, id } = detail
-  const [signalId, setSignalId] = useState('')
-  const [acceptRisk, setAcceptRisk] = useState(false)
+  const consent = useRetryConsent(detail)
   return (
     <ReasonDialog
       api={workflows}
       method="retry"
-      request={{ workflow, id, step, signalId, acceptRisk }}
+      request={{ workflow, id, step, ...consent.fields }}
       action={t('rewind')}
       subject={`${workflow} ${id}`}
-      onOpen={() => setSignalId(createSignalId())}
+      isReady={consent.isGiven}
+      onOpen={consent.reset}
       onDone={() => follow(linkToWorkflow(detail))}
     >
       <p>{t('rewind.hint', { step })}</p>
-      <RiskChoice isAccepted={acceptRisk} onChange={setAcceptRisk} />
+      {consent.dismissalChoice}
+      {consent.riskChoice}
       {detail.parent && detail.endedAt !== null ? <p>{t('rewind.parent')}</p> : null}
     </ReasonDialog>
   )

@@ -1,151 +1,102 @@
-/** The actions on the selected workflows of a list, or on all that match its filter. */
-import { ReasonDialog, useMessages } from '@settee/console/internal/web'
-import { createSignalId, type ListFilter } from '@settee/durable/internal/web'
-import { useRef, useState, type ReactNode } from 'react'
-import { workflowsPerRequest, type BulkResult, type WorkflowView } from '../src/api.ts'
-import { countOutcomes } from '../src/bulk-outcomes.ts'
-import { linkToWorkflow, workflows } from './api.ts'
-import { EventFields, TextField, RiskChoice } from './fields.tsx'
+/** The selection of a list of workflows, and the actions on it. */
+import { useMessages } from '@settee/console/internal/web'
+import { useFrozenInDialog, type ListFilter } from '@settee/durable/internal/web'
+import { useState, type ReactNode } from 'react'
+import type { BulkResult, WorkflowView } from '../src/api.ts'
+import { countOutcomes, pathOf } from '../src/bulk-outcomes.ts'
+import { BulkDialog, type BulkAction } from './bulk-dialog.tsx'
+import { Omissions } from './bulk-preview.tsx'
 import { workflowMessages } from './messages.ts'
 
-interface BulkProps {
+/** All that match the filter, or the paths of some rows. */
+export type Selection = 'all' | ReadonlySet<string>
+
+interface SelectionProps {
   readonly rows: readonly WorkflowView[]
-  readonly filter: ListFilter
-  readonly paths: ReadonlySet<string>
-  readonly onSelect: (paths: Set<string>) => void
+  readonly selection: Selection
+  readonly onSelect: (selection: Selection) => void
 }
 
-type Items = BulkResult['items']
+const pathOfRow = (row: WorkflowView): string =>
+  pathOf({ ...row, run: row.endedAt === null ? undefined : row.run })
 
-const actions = ['retry', 'signal', 'cancel', 'dismiss', 'terminate'] as const
-const inclusions = ['includeRefused', 'includeChildren', 'acceptRisk'] as const
-const maxShownRefusals = 10
-
-/** Returns the entry of `ids` for a row. For an ended run, the server checks that it is the latest. */
-export function pathOf({ workflow, id, run, endedAt }: WorkflowView): string {
-  return `${workflow}${endedAt === null ? '' : `#${run}`}/${id}`
+function listTicked({ rows, selection }: SelectionProps): readonly WorkflowView[] {
+  return rows.filter((row) => selection === 'all' || selection.has(pathOfRow(row)))
 }
 
-export function BulkActions({ rows, filter, paths, onSelect }: BulkProps): ReactNode {
+/** Unticking a row of "all" leaves the other rows of the page. */
+export function RowChoice(props: SelectionProps & { readonly row: WorkflowView }): ReactNode {
   const { t } = useMessages(workflowMessages)
-  const [isAll, setAll] = useState(false)
-  const [result, setResult] = useState<Items>()
-  const isPageSelected = rows.length > 0 && rows.every((one) => paths.has(pathOf(one)))
-  const selection = isAll
-    ? { ...filter, limit: workflowsPerRequest }
-    : { workflow: '', ids: [...paths] }
-  const title = isAll ? t('bulk.matching') : t('bulk.selected', { count: paths.size })
-  function onDone(): void {
-    setAll(false)
-    onSelect(new Set())
-  }
+  const paths = new Set(listTicked(props).map(pathOfRow))
+  const path = pathOfRow(props.row)
+  return (
+    <input
+      type="checkbox"
+      aria-label={t('select', { id: props.row.id })}
+      checked={paths.has(path)}
+      onChange={() => props.onSelect(paths.symmetricDifference(new Set([path])))}
+    />
+  )
+}
+
+export function BulkActions(props: SelectionProps & { readonly filter: ListFilter }): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  // The rows leave the list while an action runs.
+  const [shown, onOpen] = useFrozenInDialog(props)
+  const { rows, filter, selection, onSelect } = shown
+  const [result, setResult] = useState<BulkResult['items']>()
+  const ticked = listTicked(shown)
+  const isAll = selection === 'all'
+  const isPageSelected = rows.length > 0 && ticked.length === rows.length
+  const target = isAll ? filter : { workflow: '', ids: ticked.map(pathOfRow) }
+  const awaitedEvents = [...new Set(ticked.flatMap((one) => one.awaitedEvents))]
   return (
     <>
-      <div
-        className="head-row workflow-bulk"
-        hidden={rows.length === 0 && paths.size === 0 && !isAll}
-      >
+      <div className="head-row workflow-bulk" hidden={rows.length === 0}>
         <label>
           <input
             type="checkbox"
             checked={isPageSelected}
-            onChange={() => onSelect(new Set(isPageSelected ? [] : rows.map(pathOf)))}
+            onChange={() => onSelect(new Set(isPageSelected ? [] : rows.map(pathOfRow)))}
           />
           {t('bulk.page')}
         </label>
         {filter['workflow'] && filter['only'] ? (
           <label>
-            <input type="checkbox" checked={isAll} onChange={() => setAll(!isAll)} />
+            <input
+              type="checkbox"
+              checked={isAll}
+              onChange={() => onSelect(isAll ? new Set() : 'all')}
+            />
             {t('bulk.filter')}
           </label>
         ) : null}
-        {(isAll || paths.size > 0) &&
-          actions.map((action) => (
-            <BulkDialog
-              key={action}
-              {...{ action, title, selection, rows, onDone }}
-              onProgress={setResult}
-            />
-          ))}
+        {isAll || ticked.length === 0 ? null : (
+          <span className="quiet">{t('bulk.selected', { count: ticked.length })}</span>
+        )}
+        {listActions(ticked).map((action) => (
+          <BulkDialog
+            key={action}
+            {...{ action, target, awaitedEvents, onOpen }}
+            onProgress={setResult}
+            onDone={() => onSelect(new Set())}
+          />
+        ))}
       </div>
       {result && <Report items={result} />}
     </>
   )
 }
 
-function BulkDialog(props: {
-  readonly action: (typeof actions)[number]
-  readonly title: string
-  readonly selection: object
-  readonly rows: readonly WorkflowView[]
-  readonly onProgress: (items: Items) => void
-  readonly onDone: () => void
-}): ReactNode {
-  const { t } = useMessages(workflowMessages)
-  const { action } = props
-  const [draft, setDraft] = useState({ event: '', value: '' })
-  const [acceptRisk, setAcceptRisk] = useState(false)
-  const [step, setStep] = useState('')
-  const [signalId, setSignalId] = useState('')
-  const [included, setIncluded] = useState<Readonly<Record<string, boolean>>>({})
-  const handled = useRef<Items>([])
-  const fields = {
-    ...included,
-    event: draft.event,
-    value: draft.value.trim(),
-    step: step.trim(),
-    acceptRisk: acceptRisk && step.trim() !== '',
-    signalId,
-  }
-  const awaitedEvents = [...new Set(props.rows.flatMap((one) => one.awaitedEvents))]
-  return (
-    <ReasonDialog
-      api={workflows}
-      method="bulk"
-      request={{ action, ...props.selection, ...fields, withoutCleanUp: action === 'terminate' }}
-      action={t(action === 'dismiss' ? action : `bulk.${action}`)}
-      title={props.title}
-      isPrimary={action === 'retry'}
-      nextRequest={(response, request) => {
-        const { items, next } = response as BulkResult
-        handled.current = 'before' in request ? [...handled.current, ...items] : items
-        props.onProgress(handled.current)
-        return next === null ? undefined : { ...request, before: next }
-      }}
-      isReady={action !== 'signal' || draft.event !== ''}
-      onOpen={() => setSignalId(createSignalId())}
-      onDone={props.onDone}
-    >
-      {action === 'signal' ? (
-        <EventFields draft={draft} awaitedEvents={awaitedEvents} onChange={setDraft} />
-      ) : action === 'retry' ? (
-        <>
-          <TextField label={t('bulk.step')} value={step} onChange={setStep} />
-          <p>{fields.step ? t('rewind.hint', { step: fields.step }) : t('bulk.retry.hint')}</p>
-          {fields.step !== '' && <RiskChoice isAccepted={acceptRisk} onChange={setAcceptRisk} />}
-          {fields.step === '' &&
-            inclusions.map((name) => (
-              <label key={name} className="workflow-choice">
-                <input
-                  type="checkbox"
-                  checked={included[name] === true}
-                  onChange={() => setIncluded({ ...included, [name]: !included[name] })}
-                />
-                {t(`bulk.${name}`)}
-              </label>
-            ))}
-        </>
-      ) : (
-        <p>{t(`${action}.hint`)}</p>
-      )}
-    </ReasonDialog>
-  )
+function listActions(rows: readonly WorkflowView[]): readonly BulkAction[] {
+  if (rows.length === 0) return []
+  const hasOpen = rows.some(({ endedAt }) => endedAt === null)
+  return hasOpen ? ['retry', 'signal', 'cancel', 'dismiss', 'terminate'] : ['retry', 'dismiss']
 }
 
-function Report({ items }: { readonly items: Items }): ReactNode {
+function Report({ items }: { readonly items: BulkResult['items'] }): ReactNode {
   const { t } = useMessages(workflowMessages)
-  const refusals = items.filter(({ outcome }) => outcome === 'refused')
-  const { done, refused, omitted } = countOutcomes(items)
+  const { done, refused } = countOutcomes(items)
   return (
     <div
       role="status"
@@ -153,14 +104,7 @@ function Report({ items }: { readonly items: Items }): ReactNode {
       data-tone={refused === 0 ? 'good' : 'waiting'}
     >
       <p>{t('bulk.done', { done, refused })}</p>
-      {omitted.map(({ outcome, count }) => (
-        <p key={outcome}>{t(`bulk.${outcome}`, { count })}</p>
-      ))}
-      {refusals.slice(0, maxShownRefusals).map((one, index) => (
-        <p key={index}>
-          <a href={linkToWorkflow(one)}>{one.id}</a> · {t.text(one.why)}
-        </p>
-      ))}
+      <Omissions items={items} />
     </div>
   )
 }

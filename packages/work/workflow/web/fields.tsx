@@ -9,6 +9,15 @@ import { workflowMessages } from './messages.ts'
 export interface EventDraft {
   readonly event: string
   readonly value: string
+  /** The operator has confirmed an event that nothing waits for. */
+  readonly early: boolean
+}
+
+export function isEventReady(
+  { event, early }: EventDraft,
+  awaitedEvents: readonly string[],
+): boolean {
+  return event !== '' && (early || awaitedEvents.includes(event))
 }
 
 export function TextField(props: {
@@ -51,8 +60,25 @@ export function EventFields(props: {
         label={t('send.event')}
         value={draft.event}
         suggestions={props.awaitedEvents}
-        onChange={(event) => onChange({ ...draft, event: event.trim() })}
+        onChange={(event) => onChange({ ...draft, event: event.trim(), early: false })}
       />
+      {draft.event === '' || props.awaitedEvents.includes(draft.event) ? null : (
+        <div className="toned-notice" data-tone="waiting">
+          <p>
+            {props.awaitedEvents.length === 0
+              ? t('send.noneAwaited')
+              : t('send.notAwaited', {
+                  event: draft.event,
+                  awaited: props.awaitedEvents.join(', '),
+                })}
+          </p>
+          <CheckField
+            label={t('send.early')}
+            isChecked={draft.early}
+            onChange={(early) => onChange({ ...draft, early })}
+          />
+        </div>
+      )}
       <JsonField
         label={t('signal.value')}
         hint={t('signal.unrecorded')}
@@ -60,21 +86,25 @@ export function EventFields(props: {
         value={draft.value}
         onChange={(value) => onChange({ ...draft, value })}
       />
+      {draft.value.trim() === '' ? (
+        <p className="toned-notice" data-tone="waiting">
+          {t('send.noData')}
+        </p>
+      ) : null}
     </>
   )
 }
 
-/** Without it, the control plane refuses a retry that repeats work, and names that work. */
-export function RiskChoice(props: {
-  readonly isAccepted: boolean
-  readonly onChange: (isAccepted: boolean) => void
+export function CheckField(props: {
+  readonly label: string
+  readonly isChecked: boolean
+  readonly onChange: (isChecked: boolean) => void
 }): ReactNode {
-  const { t } = useMessages(workflowMessages)
-  const { isAccepted, onChange } = props
+  const { label, isChecked, onChange } = props
   return (
     <label className="workflow-choice">
-      <input type="checkbox" checked={isAccepted} onChange={() => onChange(!isAccepted)} />
-      {t('rewind.acceptRisk')}
+      <input type="checkbox" checked={isChecked} onChange={() => onChange(!isChecked)} />
+      {label}
     </label>
   )
 }

@@ -1,55 +1,14 @@
 /** The messages of the workflow pages. */
-import { extendMessages, translateCatalog } from '@settee/console/internal/messages'
+import { extendMessages } from '@settee/console/internal/messages'
 import { durablePageMessages } from '@settee/durable/internal/web-page-messages'
 import { workflowLabels } from '../src/labels.ts'
-import { messageCatalog } from '../src/message-catalog.ts'
-
-const serverMessagesInChinese = {
-  'incident.failed':
-    '工作流“{workflow}”（{ids}）已失败：{reason}；请重试，或手动处理后运行“{command}”',
-  'incident.cleanUp': '工作流“{workflow}”（{ids}）清理失败：{reason}；手动处理后运行“{command}”',
-  'incident.unreadError':
-    '工作流“{workflow}”（{ids}）忽略了一个错误：{reason}；手动处理后运行“{command}”',
-  'incident.leftEffect':
-    '工作流“{workflow}”（{ids}）可能留下了未撤销的效果：{reason}；手动处理后运行“{command}”',
-  'incident.unusedEvent':
-    '工作流“{workflow}”（{ids}）较早的一次运行留下了未处理的事件：{reason}；手动处理后运行“{command}”',
-  'incident.missedTime':
-    '工作流“{workflow}”（{ids}）未按计划启动：{reason}；手动处理后运行“{command}”',
-  'incident.other':
-    '工作流“{workflow}”（{ids}）因多种不同问题之一而结束：{reason}；手动处理后运行“{command}”',
-  'incident.unnoticed': '工作流“{workflow}”（{ids}）仍在运行，但需要检查：{reason}',
-  'incident.troubled': '工作流“{workflow}”（{ids}）受阻：{reason}',
-  'incident.mismatch': '工作流“{workflow}”（{ids}）与已部署的代码不匹配：{reason}',
-  'incident.bug': '工作流“{workflow}”（{ids}）的代码有缺陷：{reason}',
-  'incident.compensation': '工作流“{workflow}”（{ids}）无法完成补偿：{reason}',
-  'incident.afterPivot': '工作流“{workflow}”（{ids}）在关键点或其后受阻：{reason}',
-  'incident.undelivered':
-    '已提交的信号或取消请求未能送达工作流“{workflow}”：{ids}；请手动处理，然后取消任务“{job}”中对应的触发',
-  'incident.unhandledEvent': '工作流“{workflow}”（{ids}）有未使用的事件：{reason}',
-  'incident.dead':
-    '执行器无法运行工作流“{workflow}”（{ids}）：{reason}；请排除原因后运行 settee workflow retry',
-  'incident.unserved':
-    '没有应用编排工作流“{workflow}”，仍有 {count} 个未结束；请运行该版本直至全部结束',
-  'incident.full':
-    '无法启动新的工作流“{workflow}”；请调高 --job.max-open 或 --job.max-history-size',
-  'timeline.start': '工作流已启动',
-  'change.start': '启动了 {workflow} {id}',
-  'change.signal': '向 {workflow} {id} 发送了 {event}',
-  'change.cancel': '请求取消 {workflow} {id}',
-  'change.erase': '擦除了 {workflow} {id} 的数据',
-  'change.terminate': '终止了 {workflow} {id}，未执行清理',
-  'change.retry': '请求重试 {workflow} {id}',
-  'change.skip': '请求跳过 {workflow} {id} 的 {step}',
-  'change.dismissReports': '忽略了 {workflow} 的报告',
-  'change.dismiss': '忽略了 {workflow} {id} 未使用的事件或报告',
-  'change.bulk': '对多个工作流执行了批量操作：{action}',
-}
+import { catalog, incidentsInEnglish, serverMessagesInChinese } from './server-messages.ts'
 
 const texts = extendMessages(
   durablePageMessages,
   {
     ...workflowLabels,
+    ...incidentsInEnglish,
     nav: 'Workflows',
     'timeline.workflow': 'Workflow: {status}',
     hint: 'Async functions that survive crashes, with steps, waits and compensation',
@@ -60,7 +19,7 @@ const texts = extendMessages(
     awaits: 'Waiting for event',
     unserved:
       'No application orchestrates this version now. The workflow continues, and applies pending actions, when a worker connects.',
-    isPaused: 'This version is paused. To resume it, run: settee job resume workflow:{name}',
+    wasDismissed: 'An operator has dismissed its report, so its work may have been done manually.',
     wasTerminated:
       'An operator terminated this workflow. No clean-up and no compensation has run, so its steps remain in effect.',
     incomplete: 'The history, or its large values, are not available.',
@@ -119,7 +78,20 @@ const texts = extendMessages(
     'start.exists': 'Nothing was started, because this id has already been used:',
     send: 'Send an event',
     'send.hint':
-      'The workflow receives the event as if an application had sent it, now or when it waits for that event. You cannot take it back.',
+      'The workflow receives the event as if an application had sent it, now or when it waits for that event. Once a step has followed, you cannot take it back.',
+    'send.notAwaited': 'Nothing waits for "{event}" now. Awaited: {awaited}.',
+    'send.noneAwaited': 'No event is awaited now.',
+    'send.early': 'Store it for a later wait',
+    'send.noData': 'The event has no data. Code that reads its data will stop with an error.',
+    'action.withdraw': 'take back',
+    withdraw: 'Take back "{step}"',
+    'withdraw.hint':
+      'The event "{step}" that an operator has sent is not used. If the code has read it, its wait begins again, with the full time limit. No step runs again.',
+    'withdraw.advice': "If an operator's event was wrong, take it back, and send the right one.",
+    cancelChild: 'Compensate anyway',
+    'cancelChild.hint':
+      '{step} has passed a pivot, and stays in effect. The other steps are compensated, and the workflow ends as cancelled.',
+    'retry.includeDismissed': 'Run it again, although it was dismissed',
     'send.event': 'Name of the event',
     cancel: 'Cancel the workflow',
     'cancel.hint':
@@ -153,7 +125,31 @@ const texts = extendMessages(
     'bulk.page': 'Select this page',
     'bulk.filter': 'All that match the filter',
     'bulk.selected': '{count} selected workflow | {count} selected workflows',
-    'bulk.matching': 'All workflows that match the filter',
+    'bulk.matching': 'All that match: {filter}',
+    'bulk.filter.group': 'one incident',
+    'bulk.filter.app': 'application {value}',
+    'bulk.filter.text': 'id contains {value}',
+    'bulk.filter.awaits': 'waiting for {value}',
+    'bulk.filter.attributes': '{value}',
+    'bulk.filter.errorCode': 'error code {value}',
+    'bulk.filter.since': 'since {value}',
+    'bulk.filter.until': 'until {value}',
+    'bulk.counting': 'Counting: {count} so far',
+    'bulk.count': 'This applies to {count} workflow. | This applies to {count} workflows.',
+    'bulk.impossible': 'Not possible for {count}, such as:',
+    'bulk.retry.title': 'Retry {count} workflow | Retry {count} workflows',
+    'bulk.signal.title': 'Send an event to {count} workflow | Send an event to {count} workflows',
+    'bulk.cancel.title': 'Cancel {count} workflow | Cancel {count} workflows',
+    'bulk.dismiss.title': 'Dismiss {count} workflow | Dismiss {count} workflows',
+    'bulk.terminate.title': 'Terminate {count} workflow | Terminate {count} workflows',
+    'bulk.cancel.hint':
+      'In each workflow, waits and running steps end, and children are cancelled. The clean-up code runs, and then the steps are compensated in reverse order.',
+    'bulk.dismiss.hint':
+      'This marks their unused events, ignored errors and reports as handled, and runs no step. Handle them manually first. A bulk retry leaves out what you dismiss.',
+    'bulk.terminate.hint':
+      'These workflows and their children end at once. No clean-up and no compensation runs, and a running step may still take effect. To undo the steps, cancel instead.',
+    'bulk.includeDismissed': 'Include dismissed workflows, whose work may have been done manually',
+    'bulk.omitted.dismissed': 'Omitted {count} that an operator has dismissed.',
     'bulk.signal': 'Send an event',
     'bulk.cancel': 'Cancel workflows',
     'bulk.terminate': 'Terminate',
@@ -187,7 +183,7 @@ const texts = extendMessages(
     kept: '统计数不含已归档的工作流',
     awaits: '等待的事件',
     unserved: '目前没有应用编排此版本。执行器连接后，工作流才会继续并执行待处理的操作。',
-    isPaused: '此版本已暂停。如需恢复，请运行：settee job resume workflow:{name}',
+    wasDismissed: '运维人员已忽略它的报告，相关工作可能已手动完成。',
     wasTerminated: '运维人员已终止此工作流。清理和补偿均未执行，各步骤保持生效。',
     incomplete: '历史或其中较大的值已不可用。',
     latest: '查看最近一次运行',
@@ -242,7 +238,20 @@ const texts = extendMessages(
     'start.unrecorded': '工作流没有输入时请留空。变更记录不会保存输入。',
     'start.exists': '该 ID 已被使用，因此没有启动：',
     send: '发送事件',
-    'send.hint': '工作流将立即或在等待该事件时收到它，效果与应用发送相同。此操作无法撤回。',
+    'send.hint':
+      '工作流将立即或在等待该事件时收到它，效果与应用发送相同。后续步骤一旦开始，便无法撤回。',
+    'send.notAwaited': '目前没有等待“{event}”。正在等待的事件：{awaited}。',
+    'send.noneAwaited': '目前没有等待任何事件。',
+    'send.early': '保存它，供之后的等待使用',
+    'send.noData': '该事件没有数据。读取其数据的代码会因错误而停止。',
+    'action.withdraw': '撤回',
+    withdraw: '撤回“{step}”',
+    'withdraw.hint':
+      '运维人员发送的事件“{step}”将不被使用。如果代码已读取它，对应的等待将重新开始，时限重新计算。不会重新执行任何步骤。',
+    'withdraw.advice': '如果运维人员发送的事件有误，请撤回它并重新发送正确的事件。',
+    cancelChild: '仍然补偿',
+    'cancelChild.hint': '{step} 已越过关键点，将保持生效。其他步骤会被补偿，工作流以“已取消”结束。',
+    'retry.includeDismissed': '虽已忽略，仍重新运行',
     'send.event': '事件名称',
     cancel: '取消工作流',
     'cancel.hint':
@@ -272,7 +281,31 @@ const texts = extendMessages(
     'bulk.page': '选择本页',
     'bulk.filter': '所有符合筛选条件的',
     'bulk.selected': '已选的 {count} 个工作流',
-    'bulk.matching': '所有符合筛选条件的工作流',
+    'bulk.matching': '所有符合条件的：{filter}',
+    'bulk.filter.group': '一个待处理事件',
+    'bulk.filter.app': '应用 {value}',
+    'bulk.filter.text': 'ID 包含 {value}',
+    'bulk.filter.awaits': '等待 {value}',
+    'bulk.filter.attributes': '{value}',
+    'bulk.filter.errorCode': '错误码 {value}',
+    'bulk.filter.since': '自 {value} 起',
+    'bulk.filter.until': '至 {value}',
+    'bulk.counting': '正在统计：目前 {count} 个',
+    'bulk.count': '此操作将作用于 {count} 个工作流。',
+    'bulk.impossible': '有 {count} 个无法执行，例如：',
+    'bulk.retry.title': '重试 {count} 个工作流',
+    'bulk.signal.title': '向 {count} 个工作流发送事件',
+    'bulk.cancel.title': '取消 {count} 个工作流',
+    'bulk.dismiss.title': '忽略 {count} 个工作流',
+    'bulk.terminate.title': '终止 {count} 个工作流',
+    'bulk.cancel.hint':
+      '每个工作流中等待和运行中的步骤将结束，子工作流将被取消。随后执行清理代码，并按相反顺序补偿各步骤。',
+    'bulk.dismiss.hint':
+      '此操作将它们未使用的事件、被忽略的错误和报告标记为已处理，不会执行任何步骤。请先手动处理。批量重试会略过已忽略的项。',
+    'bulk.terminate.hint':
+      '这些工作流及其子工作流立即结束。不执行清理和补偿，运行中的步骤仍可能生效。如需撤销各步骤，请改用取消。',
+    'bulk.includeDismissed': '包括已忽略的工作流（相关工作可能已手动完成）',
+    'bulk.omitted.dismissed': '已略过 {count} 个被运维人员忽略的工作流。',
     'bulk.signal': '发送事件',
     'bulk.cancel': '取消工作流',
     'bulk.terminate': '终止',
@@ -289,95 +322,5 @@ const texts = extendMessages(
     'bulk.omitted.refusal': '已略过 {count} 个因拒绝而结束的工作流。',
   },
 )
-
-const catalog = translateCatalog(messageCatalog, {
-  'workflow.lostCompensation':
-    '步骤“{key}”可能已生效，但代码中已没有它的补偿；请重新部署该补偿，或手动撤销后跳过“{undoKey}”',
-  'workflow.held.final':
-    "“{key}”可能已生效且无法撤销，因此更早步骤的补偿在等待；跳过“{undoKey}”可继续补偿，重试工作流可向前执行，也可以终止它。如果该步骤可以保留，请加上 kind: 'query' 或 keep: true 后部署",
-  'workflow.held.lost':
-    '“{key}”已成功，但没有留下补偿所需的历史；请手动撤销后跳过“{undoKey}”，如果它可以保留，请加上 keep: true 后部署',
-  'workflow.held.rounds':
-    '“{key}”在休眠或等待之后重复执行过，补偿会连同之前的轮次一起撤销；要保留它们，请在每轮之后加上 flow.settle() 再部署；要撤销它们，请重试“{undoKey}”或加上 keep: false 后部署',
-  'workflow.held.handled':
-    '函数已对失败做出处理，可能已自行撤销“{key}”；如果是这样，请跳过“{undoKey}”或加上 keep: true 后部署，否则请重试“{undoKey}”或加上 keep: false 后部署',
-  'workflow.undoRunFailed': '撤销运行没有补偿该子工作流：{error}',
-  'workflow.revoked': '这次运行用于撤销子工作流，因为其父工作流已失败或已停止它',
-  'workflow.undoneBeforeAnswer':
-    '“{key}”已被撤销，且它开始后已有请求得到应答，因此不能再次运行；请启动新的工作流',
-  'workflow.riskOfRepeat': '重试会再次运行这些已成功的操作：{names}',
-  'workflow.riskOfRelative':
-    '工作流“{name}”（ID 为“{id}”）也已被重试，子工作流的工作会做两遍；其中已成功的操作有：{names}',
-  'workflow.limitRefused': '步骤“{key}”无法使用限额“{limit}”：{error}',
-  'workflow.unusedEvents': '没有步骤会处理事件 {names}；请手动处理后忽略',
-  'workflow.earlierUndone': '更早开始的“{key}”已被撤销；请从更早的步骤重试',
-  'workflow.noHandler': '请求“{name}”没有处理函数；请部署能处理它的代码，或忽略它',
-  'workflow.idleHandler':
-    '请求“{name}”的处理函数可能永远等不到结果；它只能等待 `flow`，且等待的条件不能依赖已结束的函数或排在它后面的请求',
-  'workflow.shutOut':
-    '请求“{name}”未被处理，因为工作流函数已结束，正在等待运行中的处理函数；请在没有处理函数等待时再结束',
-  'workflow.answeredSince': '此后已有请求得到应答或产生效果，重试无法将其撤回',
-  'workflow.cancelling': '工作流正在取消',
-  'workflow.continues': '工作流已续接到下一代',
-  'workflow.compensationOpen': '步骤“{key}”的补偿尚未结束',
-  'workflow.cancellationOpen': '“{key}”的取消尚未结束',
-  'workflow.pivotMayHaveEffect': '步骤“{key}”可能已生效，且无法撤销',
-  'workflow.bug':
-    '{error}；请部署修复以恢复工作流，或将其取消。如需有意让工作流失败，请使用 throw refuse(reason)',
-  'workflow.bugAfterPivot': '{error}；工作流已越过关键点，请部署修复以恢复工作流',
-  'workflow.failedAfterPivot':
-    '工作流已失败，但步骤“{key}”可能已生效且无法撤销；请从某个步骤重试，或部署能处理该错误的代码：{error}',
-  'workflow.childPivot':
-    '“{key}”已越过关键点，因此未执行任何补偿；请重试工作流以继续，或用 --step 和该键取消以强制补偿',
-  'workflow.childPivotReached':
-    '在其后代“{name}”（ID“{id}”）中，关键点“{key}”已生效或正在运行，无法撤销',
-  'workflow.riskOfReaction':
-    '“{key}”在失败之后开始，并且可能已生效；重试不会撤销它，且可能把它的键用于其他工作',
-  'workflow.riskOfScope': '“{key}”曾中止一些步骤；重试会再次运行它们，工作流可能因此走上另一条路径',
-  'workflow.riskOfChild': '“{key}”可能留有未补偿的效果；重试会以新的幂等键再次运行它的所有步骤',
-  'workflow.riskOfInterruption': '“{key}”曾被中断，可能已经生效；重试会再次运行它',
-  'workflow.needsConsent': '{error}；如果这没有危害，请加上 --accept-risk',
-  'workflow.notAwaited': '函数未等待“{key}”就继续执行了；请加上 await',
-  'workflow.cleanUp': '清理失败：{error}',
-  'workflow.unreadError': '函数缺少 await，因此未发现一个失败：{error}',
-  'workflow.leftEffect': '函数已不再等待“{key}”，但它已生效',
-  'workflow.leftInDoubt': '“{key}”的结果未知，且未被补偿',
-  'workflow.leftEvent': '函数已不再等待“{key}”，但它已消费了一个事件',
-  'workflow.alsoCheck': '{error}；请同时检查这些操作：{names}',
-  'workflow.stepMistake': '步骤“{key}”正在等待代码或部署的修复：{error}',
-  'workflow.mismatch': '{error}；请重新部署之前的代码，并用 flow.patched() 或新版本进行修改',
-  'workflow.stepRetrying': '步骤“{key}”已失败，仍在重试：{error}',
-  'workflow.stepNotRetried': '步骤“{key}”已失败，不再自动重试：{error}',
-  'workflow.actionRefused': '操作被拒绝：{error}',
-  'workflow.ended': '工作流已结束（{status}）',
-  'workflow.hasReturned': '它的函数已经返回',
-  'workflow.wasTerminated': '运维人员已将其终止',
-  'workflow.pivotReached': '关键点“{key}”已生效或正在运行，无法撤销',
-  'workflow.endedWithProblem': '工作流已结束（{status}），但{error}',
-  'workflow.noUnusedEvents': '工作流没有未使用的事件',
-  'workflow.scopeTimedOut': '“{key}”超过了 {ms} 毫秒的时间限制',
-  'workflow.interrupted': '步骤运行期间进程已退出',
-  'workflow.timedOut': '已超过时间限制',
-  'workflow.overdue':
-    '已超过时间限制，但关键点“{key}”无法撤销；请协助其结束，或忽略此事件以解除限制',
-  'workflow.superseded': '该 ID 已有更晚的运行',
-  'workflow.externalNoRewind': 'Dapr 工作流不能从已结束的步骤重新运行',
-  'workflow.externalRetry':
-    '除非 Dapr 工作流已失败或因代码错误而等待，否则只能重试已运行一小时仍无结果的活动',
-  'workflow.externalRelatives':
-    '有父工作流、或在子工作流或其他应用处失败的 Dapr 工作流不能重试；请重新启动它',
-  'workflow.incomplete': '它的历史已不再完整保存',
-  'workflow.needsStep': '它不是因某个步骤而停止的；请选择要从哪个步骤重试',
-  'workflow.unrecorded':
-    '该步骤可能已生效，但屏障中没有记录；若已生效，请对步骤“{key}”运行 settee workflow retry 撤销，否则请运行 settee workflow skip',
-  'workflow.erased': '运维人员已擦除它的历史',
-  'workflow.lostRow': '触发 {firing} 在等待工作表中的行缺失或已损坏；请查看待处理事件',
-  'workflow.needsJudgement': '请先核实该步骤是否已生效，再跳过“{key}”，或指名重试（--step）',
-  'workflow.noSuchStep': '它没有步骤“{key}”',
-  'workflow.ambiguousStep': '步骤“{key}”执行过多次；请用 # 加上序号',
-  'workflow.notRetryable': '“{key}”不是已尝试过的步骤',
-  'workflow.unknownReply': '工作流被终止时“{key}”尚未结束，且无法得知其结果',
-  'workflow.lostReply': '工作流被终止时“{key}”尚未结束；请从更早的步骤重试',
-})
 
 export const workflowMessages = { ...texts, catalogs: [catalog, ...texts.catalogs!] }

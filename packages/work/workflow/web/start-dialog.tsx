@@ -11,10 +11,9 @@ import { workflowMessages } from './messages.ts'
 export function StartDialog({ chosen }: { readonly chosen: string }): ReactNode {
   const { t } = useMessages(workflowMessages)
   const versions = useVersions({ api: workflows }).data?.map(titleOf) ?? []
-  const names = [...new Set([chosen, ...versions.map((one) => parseFullName(one).name)])].filter(
-    Boolean,
-  )
   const [draft, setDraft] = useState({ workflow: '', id: '', input: '' })
+  const deployed = versions.map((one) => parseFullName(one).name)
+  const names = [...new Set([chosen, ...deployed, draft.workflow])].filter(Boolean)
   const [existing, setExisting] = useState<{ workflow: string; id: string }>()
   if (versions.length === 0) return null
   const request = { workflow: draft.workflow, id: draft.id.trim(), input: draft.input.trim() }
@@ -36,7 +35,11 @@ export function StartDialog({ chosen }: { readonly chosen: string }): ReactNode 
         action={t('start')}
         title={t('start')}
         isReady={request.id !== ''}
-        onOpen={() => setDraft({ ...draft, workflow: names[0]! })}
+        onOpen={() => {
+          // The id and the input stay from the last opening, so the workflow must stay too.
+          if (draft.workflow === '') setDraft({ ...draft, workflow: names[0]! })
+          setExisting(undefined)
+        }}
         onDone={onDone}
       >
         <p>{t('start.hint')}</p>

@@ -3,7 +3,7 @@ import { Panel, Timeline, useMessages, useServerNow } from '@settee/console/inte
 import { StatusLabel, toneOf } from '@settee/durable/internal/web'
 import { Button } from 'antd'
 import { useState, type ReactNode } from 'react'
-import type { StepView, WorkflowDetail } from '../src/api.ts'
+import { stepsPerPage, type StepView, type WorkflowDetail } from '../src/api.ts'
 import { RewindButton } from './actions.tsx'
 import { linkToWorkflow } from './api.ts'
 import { workflowMessages } from './messages.ts'
@@ -21,8 +21,6 @@ interface Axis {
 }
 
 type Span = Pick<StepView, 'startedAt' | 'endedAt'> & { readonly status: string }
-
-export const stepsPerPage = 100
 
 const spansOf = (step: StepView): Span[] => [
   step,

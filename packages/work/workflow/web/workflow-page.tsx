@@ -5,6 +5,7 @@ import type { PageProps } from '@settee/console/internal/web'
 import {
   FailurePanel,
   LogPanel,
+  PausedNotice,
   StatusLabel,
   stepLabel,
   titleOf,
@@ -13,12 +14,12 @@ import {
   Waits,
 } from '@settee/durable/internal/web'
 import type { ReactNode } from 'react'
-import type { SignalView, WorkflowDetail } from '../src/api.ts'
+import { stepsPerPage, type SignalView, type WorkflowDetail } from '../src/api.ts'
 import { Actions } from './actions.tsx'
 import { linkToWorkflow, workflows } from './api.ts'
 import { workflowMessages } from './messages.ts'
 import { QueryPanel } from './query-panel.tsx'
-import { stepsPerPage, StepTimeline } from './step-timeline.tsx'
+import { StepTimeline } from './step-timeline.tsx'
 import { Value } from './value-tree.tsx'
 import './section.css'
 
@@ -71,13 +72,16 @@ function Head({ detail }: DetailProps): ReactNode {
     status === 'terminated' && t('wasTerminated'),
     !detail.isComplete && t('incomplete'),
     endedAt === null && detail.workerCount === 0 && t('unserved'),
-    endedAt === null && detail.isPaused && t('isPaused', { name: titleOf(detail) }),
+    status === 'troubled' &&
+      detail.offers.some(({ action }) => action === 'withdraw') &&
+      t('withdraw.advice'),
+    detail.isDismissed && t('wasDismissed'),
   ]
   return (
     <div className="panel stack durable-text">
       <div className="head-row">
         <h1>{detail.id}</h1>
-        <StatusLabel status={status} messages={workflowMessages} />
+        <StatusLabel status={status} isPaused={detail.isPaused} messages={workflowMessages} />
         {detail.isArchived ? <Label tone="calm">{t('archive.label')}</Label> : null}
         {detail.isLatest ? null : <a href={linkToWorkflow(detail)}>{t('latest')}</a>}
         <Actions detail={detail} />
@@ -87,6 +91,9 @@ function Head({ detail }: DetailProps): ReactNode {
           {notice}
         </p>
       ))}
+      {endedAt === null && detail.isPaused ? (
+        <PausedNotice job={`workflow:${titleOf(detail)}`} />
+      ) : null}
       <div>
         <Waits waits={detail.waits} />
         <Signals detail={detail} />

@@ -5,7 +5,7 @@ import type { KindView } from '@settee/durable/internal/web'
 import { useState, type ReactNode } from 'react'
 import { groups, type WorkflowView } from '../src/api.ts'
 import { linkToWorkflow, workflows } from './api.ts'
-import { BulkActions, pathOf } from './bulk-actions.tsx'
+import { BulkActions, RowChoice, type Selection } from './bulk-actions.tsx'
 import { workflowMessages } from './messages.ts'
 import { StartDialog } from './start-dialog.tsx'
 import './section.css'
@@ -33,9 +33,10 @@ const pageOf = (one: WorkflowView) =>
 export function WorkflowsPage({ fields }: PageProps): ReactNode {
   // A selection belongs to one page of one filter.
   const address = JSON.stringify(fields)
-  const [selection, setSelection] = useState({ address, paths: new Set<string>() })
-  const paths = selection.address === address ? selection.paths : new Set<string>()
-  const select = (next: Set<string>): void => setSelection({ address, paths: next })
+  const none: Selection = new Set()
+  const [state, setState] = useState<{ address: string; selection: Selection }>()
+  const selection = state?.address === address ? state.selection : none
+  const onSelect = (next: Selection): void => setState({ address, selection: next })
   const { t } = useMessages(workflowMessages)
   const list = (
     <InstanceList
@@ -44,20 +45,14 @@ export function WorkflowsPage({ fields }: PageProps): ReactNode {
       limit={50}
       pageOf={pageOf}
       extraFilter={{ field: 'awaits', label: t('awaits') }}
-      renderMark={(one) => (
-        <input
-          type="checkbox"
-          aria-label={t('select', { id: one.id })}
-          checked={paths.has(pathOf(one))}
-          onChange={() => select(paths.symmetricDifference(new Set([pathOf(one)])))}
-        />
-      )}
+      renderMark={(row, rows) => <RowChoice {...{ row, rows, selection, onSelect }} />}
       renderActions={(rows, filter) => (
-        <BulkActions key={address} rows={rows} filter={filter} paths={paths} onSelect={select} />
+        <BulkActions key={address} {...{ rows, filter, selection, onSelect }} />
       )}
     />
   )
-  const actions = <StartDialog chosen={fields['workflow'] ?? ''} />
+  const chosen = fields['workflow'] ?? ''
+  const actions = <StartDialog key={chosen} chosen={chosen} />
   return <DefinitionsPage kind={kind} fields={fields} list={list} actions={actions} />
 }
 

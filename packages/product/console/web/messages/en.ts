@@ -146,7 +146,7 @@ export const en = {
   'archive.erase': 'Erase data',
   'archive.eraseTitle': 'Erase the data of {id}?',
   'archive.eraseEffect':
-    'Its input, results, events and error messages are removed for good. Ids, times and the status remain. Copies remain in backups.',
+    'Its input, results, events, attributes, log lines and error messages are removed for good. Ids, times and the status remain. Copies, also of error messages, remain in traces and so in the search, in the logs of applications, in the change log, in undelivered events, in its parent or children, in backups, and for some time in the journal.',
   'archive.before': 'before {to}',
   'archive.between': 'between {from} and {to}',
   'archive.missing': "Records that ended {period} may be missing from this node's archive.",

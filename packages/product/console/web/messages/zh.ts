@@ -142,7 +142,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'archive.erase': '擦除数据',
   'archive.eraseTitle': '要擦除 {id} 的数据吗？',
   'archive.eraseEffect':
-    '它的输入、结果、事件和错误信息将被永久删除，ID、时间和状态会保留。备份中仍有副本。',
+    '它的输入、结果、事件、属性、日志行和错误信息将被永久删除，ID、时间和状态会保留。链路（因此也包括搜索结果）、应用日志、变更记录、未送达的事件、其父级或子级以及备份中仍有副本，其中也包括错误信息；副本还会在日志存储中保留一段时间。',
   'archive.before': '{to} 之前',
   'archive.between': '{from} 至 {to} 之间',
   'archive.missing': '本节点的归档可能缺少在 {period}结束的记录。',

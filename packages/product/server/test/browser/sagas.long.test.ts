@@ -130,6 +130,9 @@ test('an action that comes too late is refused; from its incident a saga is repl
     await client.signal(deliver, 'order-42', pickedUp, 'Bob')
     await see(page, 'invoice needs an operator')
   })
+  await see(page, /changed since you looked at it/)
+  await page.locator('dialog form > button').click()
+  await page.click('dialog [type=submit]')
   await see(page, /refused: .*paySeller" has taken effect/)
   await page.goto(`${url}/#/incidents`)
   await page.locator('.incidents li', { hasText: 'order-42' }).getByRole('link').click()
@@ -147,7 +150,7 @@ test('an action that comes too late is refused; from its incident a saga is repl
   await page.getByRole('button', { name: 'Now' }).click()
   await page.setViewportSize(narrow)
   await act(page, 'Retry invoice')
-  await see(page, '✕ Failed ×2', 'invoice')
+  await see(page, '✕ Failed, 2 attempts', 'invoice')
   await act(page, 'Skip invoice', async () => {
     await page.getByLabel('Result').fill('"no. 9"')
     await keepScreenshot(page, 'saga-skip-narrow')

@@ -47,10 +47,15 @@ test('an operator starts, inspects, signals and retries a workflow, and cancels 
   stack.defer(() => browser.close())
   const page = await browser.openPage()
   const step = (name: string) => page.getByRole('group', { name, exact: true })
-  async function act(name: string, fields: Record<string, string> = {}): Promise<void> {
+  async function act(
+    name: string,
+    fields: Record<string, string> = {},
+    choice = '',
+  ): Promise<void> {
     await page.getByRole('button', { name, exact: true }).click()
     const dialog = page.locator('dialog')
     for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label).fill(text)
+    if (choice) await dialog.getByLabel(choice).check()
     await dialog.locator('[autocomplete=name]').fill('Ada')
     await dialog.locator('form textarea').fill('the customer has called')
     await keepScreenshot(page, `workflow-dialog-${name.replaceAll(' ', '-')}`)
@@ -110,7 +115,7 @@ test('an operator starts, inspects, signals and retries a workflow, and cancels 
   await act('Dismiss the report')
   await page.getByRole('button', { name: 'Dismiss the report' }).waitFor({ state: 'detached' })
   isBankOpen = true
-  await act('Retry')
+  await act('Retry', {}, 'although it was dismissed')
   await step('charge#1').getByText('Succeeded', { exact: true }).waitFor()
   await page.goto(`${url}/#/workflows/renewal?only=failed`)
   await page.getByLabel('All that match the filter').check()

@@ -165,10 +165,7 @@ async function checkArchive(flows: Flows): Promise<void> {
   assert.ok((await flows.partitionsOf(gone)).size > 1)
   assert.deepEqual(await get('/workflow/reports'), [])
   const again = await post<BulkResult>('/workflow/bulk/retry', retry)
-  assert.deepEqual(
-    again.items.map(({ outcome }) => outcome),
-    gone.map(() => 'refused'),
-  )
+  assert.deepEqual(again.items, [])
   for (const id of gone) {
     const runs = await get<{ items: WorkflowView[] }>(`/workflow/workflows?workflow=order&id=${id}`)
     assert.deepEqual(

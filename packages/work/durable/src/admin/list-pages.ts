@@ -48,10 +48,10 @@ export function joinPages<Item>(
   limit: number,
 ): { readonly count: number; readonly items: Item[]; readonly next: string | null } {
   const { entries, next } = mergePages(pages, limit)
-  const archivedCount = entries.filter((one) => one.isArchived).length
+  const items = entries.map(({ item }) => item).filter((one) => one !== undefined)
+  const archivedCount = entries.filter((one) => one.isArchived && one.item !== undefined).length
   const counted = pages.reduce((sum, { liveCount }) => sum + liveCount, archivedCount)
-  const count = Math.max(counted, entries.length)
-  return { count, items: entries.map(({ item }) => item).filter((one) => one !== undefined), next }
+  return { count: Math.max(counted, items.length), items, next }
 }
 
 export function joinArchiveStatuses(statuses: readonly ArchiveStatus[]): ArchiveStatus {

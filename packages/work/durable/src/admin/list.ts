@@ -15,7 +15,8 @@ import { matchesName, parseFullName } from '../protocol/full-name.ts'
 import type { Searchable } from '../protocol/queries.ts'
 import type { Instances } from '../server/instances.ts'
 import type { Monitor } from '../server/monitor.ts'
-import { findLive } from './lookup.ts'
+import { selectReports } from '../server/reports.ts'
+import { findLive, hasEnded } from './lookup.ts'
 import type { Part } from './merge-pages.ts'
 import { rowOf, scanOpen, type Row } from './open-rows.ts'
 import { findErrorCode } from './search.ts'
@@ -23,8 +24,12 @@ import { findErrorCode } from './search.ts'
 export interface ListQuery extends Partial<TimeRange>, Searchable {
   /** `NAME`, `NAME@VERSION`, or empty for all. */
   readonly name: string
-  /** `stuck`, `open`, `waiting`, or a status of the kind's `outcomeOf`. */
+  /** `stuck`, `open`, `waiting`, `reported`, or a status of the kind's `outcomeOf`. */
   readonly only?: string | undefined
+  /** With `stuck` or `reported`: the group of one incident. */
+  readonly group?: string | undefined
+  /** A hint for the archive: no match has succeeded. */
+  readonly isUnusual?: boolean
   readonly app?: string | undefined
   readonly id?: string | undefined
   /** A part of the id. */
@@ -69,20 +74,21 @@ const maxCountedRows = 1000
 
 export async function listInstances(
   instances: Instances,
-  query: ListQuery,
+  request: ListQuery,
   cursor = 'stuck.0',
 ): Promise<ListPage> {
   const { monitor } = instances
+  const query = request.only === 'reported' ? narrowToReported(monitor, request) : request
   const { only, limit } = query
   const selection = await select(monitor, query)
-  const hasEnded = only !== 'open' && only !== 'stuck' && only !== 'waiting'
-  const history = hasEnded ? findInHistory(monitor, query) : []
+  const listsEnded = only !== 'open' && only !== 'stuck' && only !== 'waiting'
+  const history = listsEnded ? findInHistory(monitor, query) : []
   const liveCount = (await countUnended(monitor, query, selection)) + history.length
   const { items, position, hasMore } = await findUnended(monitor, query, selection, cursor)
   const partOf = ({ id }: Row): Part => (selection.stuckIds.has(id) ? 'stuck' : 'open')
   const unended = { items, parts: items.map(partOf), liveCount }
   if (hasMore) return { ...unended, next: position }
-  if (!hasEnded) return { ...unended, next: null }
+  if (!listsEnded) return { ...unended, next: null }
   const [part, first, second] = cursor.split('.')
   const before = part === 'ended' ? { order: Number(first), id: Number(second) } : undefined
   const endedQuery = { ...query, limit: Math.max(limit - items.length, 1) }
@@ -100,6 +106,25 @@ export async function listInstances(
   }
 }
 
+/** Limits the search of the archive to the time and the statuses that the reported runs can have. */
+function narrowToReported(monitor: Monitor, query: ListQuery): ListQuery {
+  const groups = selectReports(monitor, query).map(([, group]) => group)
+  const isListed = ({ id, key }: Row | Firing): boolean =>
+    groups.some(({ firings }) => firings.get(key) === id)
+  const inMemory = findInHistory(monitor, { ...query, acceptsEnded: isListed })
+  const isComplete = inMemory.length === groups.reduce((sum, one) => sum + one.firings.size, 0)
+  const times = isComplete
+    ? [inMemory.at(-1)?.endedAt ?? monitor.scheduler.now]
+    : groups.map(({ since }) => since)
+  return {
+    ...query,
+    accepts: isListed,
+    acceptsEnded: isListed,
+    since: Math.max(query.since ?? 0, Math.min(...times)),
+    isUnusual: groups.every(({ kind }) => kind === 'failed'),
+  }
+}
+
 /** Where the unended matches of a query can be. */
 interface Selection {
   /** Oldest first. */
@@ -112,20 +137,21 @@ interface Selection {
 }
 
 async function select(monitor: Monitor, query: ListQuery): Promise<Selection> {
-  const { name, only, app, id, accepts } = query
+  const { name, only, app, id, group, accepts } = query
   const jobs = monitor.jobs(name).filter(({ policy }) => !app || policy.app === app)
   const hasOpen = only === undefined || only === 'open' || only === 'waiting'
   const stuckByJob = monitor.stuck()
   const stuckJobs = hasOpen || only === 'stuck' || accepts ? jobs : []
-  const stuck = stuckJobs.flatMap((job) => stuckByJob.get(job) ?? []).sort(byId)
+  const stuck = stuckJobs
+    .map((job) => stuckByJob.get(job) ?? [])
+    .flatMap((all) =>
+      only === 'stuck' && group ? (monitor.groupStuck(all).get(group) ?? []) : all,
+    )
+    .sort(byId)
   const stuckIds = new Set(stuck.map((one) => one.id))
   const found = hasOpen && id ? await findLive(monitor, jobs, id) : []
   const indexed = found.filter((one) => !hasEnded(one) && !stuckIds.has(one.id)).sort(byId)
   return { stuck, stuckIds, jobs: hasOpen && !id ? jobs : [], indexed }
-}
-
-export function hasEnded({ phase }: Pick<Firing, 'phase'>): boolean {
-  return phase === 'succeeded' || phase === 'cancelled'
 }
 
 /** Counts those that wait for an event or a time and are not stuck, without reading any of them. */
@@ -144,7 +170,7 @@ async function countUnended(
   { stuck, stuckIds, jobs, indexed }: Selection,
 ): Promise<number> {
   const { text, startedAt, attributes, until = Infinity } = query
-  if (query.errorCode !== undefined) return 0
+  if (query.errorCode !== undefined || query.only === 'reported') return 0
   const { scheduler } = monitor
   if (
     jobs.length > 0 &&
@@ -249,24 +275,14 @@ export function findEnded(
   before?: ArchiveCursor,
 ): Promise<ArchivePage<Firing>> {
   const { kind } = monitor
-  const {
-    name,
-    only,
-    app = '',
-    id = '',
-    text = '',
-    limit,
-    since,
-    until,
-    attributes,
-    errorCode,
-  } = query
+  const { name, app = '', id = '', text = '', limit, since, until, attributes, errorCode } = query
   // The headers have the business key in another encoding.
   const { [businessKeyTerm]: _key, ...named } = attributes ?? {}
   const values = [...Object.values(named), query.attributeValue ?? []]
     .flat()
     .map((value) => JSON.stringify(value))
-  const hints = [only ? kind.archiveHintOf(only) : '', errorCode ?? '', ...values]
+  const status = statusOf(query)
+  const hints = [status ? kind.archiveHintOf(status) : '', errorCode ?? '', ...values]
   const isAfterCursor = (one: Firing): boolean =>
     before === undefined || (one.endedAt - before.order || one.id - before.id) < 0
   return archive.search({
@@ -274,12 +290,12 @@ export function findEnded(
     live: history.filter(isAfterCursor).slice(0, limit + 1),
     texts: [id, text, name && `${kind.name}:${name}`, app, ...hints],
     attributes,
-    isUnusual: errorCode !== undefined,
+    isUnusual: errorCode !== undefined || query.isUnusual,
     columns: {
       name: parseFullName(name).name,
       key: id,
       application: app,
-      status: only,
+      status,
       part: text,
     },
     isOnlyPage: query.isOnlyPage,
@@ -309,12 +325,17 @@ function matchesUnended(row: Row, query: ListQuery): boolean {
 }
 
 function matchesEnded({ kind }: Monitor, firing: Firing, query: ListQuery): boolean {
-  const { name, only, since = 0, acceptsEnded } = query
+  const { name, since = 0, acceptsEnded } = query
   if (firing.endedAt < since || !matches(firing, query)) return false
   if (!matchesName(name, parseJobName(firing.job.name))) return false
   if (acceptsEnded?.(firing) === false) return false
   if (query.errorCode && kind.errorCodeOf(rowOf(firing)) !== query.errorCode) return false
-  return only === undefined || kind.outcomeOf(firing).status === only
+  const status = statusOf(query)
+  return status === undefined || kind.outcomeOf(firing).status === status
+}
+
+function statusOf({ only }: ListQuery): string | undefined {
+  return only === 'reported' ? undefined : only
 }
 
 function byId(one: Firing, other: Firing): number {

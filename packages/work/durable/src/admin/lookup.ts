@@ -45,6 +45,10 @@ export async function withHistory(
   }
 }
 
+export function hasEnded({ phase }: Pick<Firing, 'phase'>): boolean {
+  return phase === 'succeeded' || phase === 'cancelled'
+}
+
 /** A firing that was read from the archive has a job of its own. */
 export function isArchived({ job }: { readonly job: Job }): boolean {
   return job.id === 0

@@ -46,7 +46,9 @@ export async function listForOperator<Request extends ListRequest, Item>(
   service: Service<Request, OperatorPage<Item>>,
   request: Request,
 ) {
-  const { name, id, limit } = request
+  const { name, id, only, group, limit } = request
+  if (group !== undefined && only !== 'stuck' && only !== 'reported')
+    throw instances.monitor.kind.badOption('a group needs --only stuck or --only reported')
   if (name !== '' && instances.monitor.jobs(name).length === 0) {
     const absences = await callAll(instances, explainAbsenceService, name)
     if (absences.every(Boolean)) throw bootError('SETTEE_HTTP_NOT_FOUND', absences[0]!)

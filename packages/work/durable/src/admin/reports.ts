@@ -1,13 +1,13 @@
 /** Lists and dismisses the reports about ended sagas or workflows, in all partitions. */
 import type { ApiCall } from '@settee/boot/internal'
 import { messageOf, several } from '@settee/kit/internal'
-import { formatJobName, partitionOfFiring, type Firing } from '@settee/scheduler/internal/module'
+import { partitionOfFiring, type Firing } from '@settee/scheduler/internal/module'
 import type { ReportView } from '../api.ts'
 import { parseFullName } from '../protocol/full-name.ts'
 import type { Instances, Service } from '../server/instances.ts'
 import { splitName } from '../server/kind.ts'
 import type { Monitor } from '../server/monitor.ts'
-import { listOwnReports } from '../server/reports.ts'
+import { selectReports, viewOfReports, type ReportFilter } from '../server/reports.ts'
 import {
   callAll,
   callPartition,
@@ -24,26 +24,44 @@ interface Selection {
   readonly run?: number
 }
 
-const listService = defineService('listReports', ({ monitor }, limit: number) =>
-  listOwnReports(monitor, limit),
-)
+type ListRequest = ReportFilter & { readonly limit: number }
+
+const maxDescribedIds = 50
+
+/** A list without a filter sends only its limit, which is the request that release 0.4.0 knows. */
+const listService = defineService('listReports', ({ monitor }, request: ListRequest | number) => {
+  const { limit, ...filter } = typeof request === 'number' ? { limit: request } : request
+  const { id }: ReportFilter = filter
+  return selectReports(monitor, filter).map(([family, group]): ReportView => {
+    const view = viewOfReports(monitor, family, group, limit)
+    if (id !== undefined) return { ...view, count: 1, ids: [id], digest: group.firings.get(id) }
+    return { ...view, digest: group.firings.values().reduce(addToDigest, 0) }
+  })
+})
 const dismissService = defineService('dismissReports', ({ monitor }, selection: Selection) =>
   dismissOwnReports(monitor, selection),
 )
 
 export const reportServices: readonly Service[] = [listService, dismissService]
 
-export async function listReports(instances: Instances, limit: number): Promise<ReportView[]> {
-  const all = (await callAll(instances, listService, limit)).flat()
+function addToDigest(digest: number, value: number): number {
+  return (digest + value) % 2 ** 48
+}
+
+export async function listReports(
+  instances: Instances,
+  request: ListRequest,
+): Promise<ReportView[]> {
+  const { name, id, group, limit } = request
+  const isFiltered = (name ?? id ?? group) !== undefined
+  const all = (await callAll(instances, listService, isFiltered ? request : limit)).flat()
   all.sort((one, other) => one.since - other.since)
-  return Array.from(
-    Map.groupBy(all, ({ name, group }) => `${group} ${name}`).values(),
-    (parts) => ({
-      ...parts[0]!,
-      count: parts.reduce((sum, { count }) => sum + count, 0),
-      ids: parts.flatMap(({ ids }) => ids).slice(0, limit),
-    }),
-  )
+  return Array.from(Map.groupBy(all, (one) => `${one.group} ${one.name}`).values(), (parts) => ({
+    ...parts[0]!,
+    count: parts.reduce((sum, { count }) => sum + count, 0),
+    ids: parts.flatMap(({ ids }) => ids).slice(0, limit),
+    digest: parts.map(({ digest = 0 }) => digest).reduce(addToDigest, 0),
+  }))
 }
 
 export async function dismissReports(
@@ -57,10 +75,20 @@ export async function dismissReports(
     throw kind.badOption(
       `give the name of the ${kind.name} without a version; all versions share their reports`,
     )
+  const groups = await listReports(instances, { ...selection, limit: maxDescribedIds })
   const counts = await callAll(instances, dismissService, selection)
   const count = counts.reduce((sum, one) => sum + one, 0)
-  describe({ message: `dismissed ${several(count, 'report')} of ${kind.name} "${name}"` })
+  describe({
+    message: `dismissed ${several(count, 'report')} of ${kind.name} "${name}"`,
+    before: describeIds([...new Set(groups.flatMap(({ ids }) => ids))], count),
+  })
   return { count }
+}
+
+/** Names the subjects of a bulk action in the change log. */
+export function describeIds(ids: readonly string[], count = ids.length): string {
+  const shown = ids.slice(0, maxDescribedIds)
+  return shown.join(', ') + (count > shown.length ? ` (+${count - shown.length})` : '')
 }
 
 /** Returns the number of reports. They stay in the partition that owned the id when the run ended. */
@@ -87,17 +115,14 @@ export async function withdrawMovedReport(
 }
 
 /** Returns the number of reports. It needs neither a worker nor the runs. */
-async function dismissOwnReports(
-  { kind, scheduler }: Monitor,
-  { name, id: key = '', group, run }: Selection,
-): Promise<number> {
-  const family = formatJobName(kind.name, parseFullName(name).name)
-  const groups = scheduler.state.reports
-    .list(family)
-    .filter(({ id, firings }) => id === (group ?? id) && (key === '' || firings.has(key)))
-    .filter(({ firings }) => run === undefined || firings.get(key) === run)
+async function dismissOwnReports(monitor: Monitor, selection: Selection): Promise<number> {
+  const { id: key = '', run } = selection
   const counts = await Promise.all(
-    groups.map(({ id }) => scheduler.writer.submit('dismiss', { family, key, group: id })),
+    selectReports(monitor, selection)
+      .filter(([, { firings }]) => run === undefined || firings.get(key) === run)
+      .map(([family, { id }]) =>
+        monitor.scheduler.writer.submit('dismiss', { family, key, group: id }),
+      ),
   )
   return counts.reduce((sum, one) => sum + one, 0)
 }

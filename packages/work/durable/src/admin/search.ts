@@ -8,7 +8,7 @@ import {
 import { readAttributeFilter } from '../protocol/attributes.ts'
 import type { Kind } from '../server/kind.ts'
 import type { Monitor } from '../server/monitor.ts'
-import { withHistory } from './lookup.ts'
+import { hasEnded, withHistory } from './lookup.ts'
 import type { Row } from './open-rows.ts'
 import { parseJsonOption } from './parse-json.ts'
 
@@ -62,12 +62,13 @@ export async function findErrorCode(monitor: Monitor, row: Row): Promise<string 
 export function searchViewOf(
   kind: Kind,
   row: Row,
-): { attributes?: Attributes; errorCode?: string } {
+): { attributes?: Attributes; errorCode?: string; isPaused?: boolean } {
   const errorCode = kind.errorCodeOf(row)
   const entries = Object.entries(readAttributes(row.trace) ?? {})
   const masked = entries.map(([name, value]) => [name, hideSecretsOf(name, value)] as const)
   return {
     ...(masked.length > 0 && { attributes: Object.fromEntries(masked) }),
     ...(errorCode !== undefined && { errorCode }),
+    ...(row.job.isPaused && !hasEnded(row) && { isPaused: true }),
   }
 }

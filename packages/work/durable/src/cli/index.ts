@@ -1,4 +1,5 @@
 /** What the commands of sagas and workflows share. */
+export { confirmOptions, confirmSelection } from './confirm.ts'
 export { importSource } from './import-source.ts'
 export {
   describeEntry,
@@ -14,4 +15,4 @@ export {
   renderPage,
   renderStart,
 } from './render.ts'
-export { reportCommands } from './reports.ts'
+export { defineReportCommands } from './reports.ts'

@@ -11,6 +11,8 @@ export type Finding = Omit<ModuleIncident, 'since'>
 /** The stuck firings of one version that have the same kind of incident and the same cause. */
 interface StuckGroup {
   readonly kind: string
+  /** The value of the filter `group` that lists them. */
+  readonly group: string
   readonly count: number
   /** The id, the reason and the page of the oldest one. */
   readonly id: string
@@ -33,10 +35,11 @@ export function describeStuck(kind: Kind, name: string, group: StuckGroup): Find
   const others = describeOthers(count)
   const finding = describeVersion(kind, name, {
     kind: group.kind,
-    values: { ids: id + others, reason, count },
+    values: { ids: id + others, group: group.group, reason, count },
     message: `${kind.name} "${name}" with id "${id}"${others} ${kind.describeIncident(group.kind, reason)}`,
   })
-  return { ...finding, page: count > 1 ? `${finding.page}?only=stuck` : group.page }
+  const list = `${finding.page}?only=stuck&group=${encodeURIComponent(group.group)}`
+  return { ...finding, page: count > 1 ? list : group.page }
 }
 
 export function describeReports({ name: noun }: Kind, reports: ReportView): ModuleIncident {
@@ -46,7 +49,7 @@ export function describeReports({ name: noun }: Kind, reports: ReportView): Modu
   const command = `settee ${noun} dismiss-reports ${name} --group ${group}`
   const retry =
     noun === 'workflow' && kind === 'failed'
-      ? 'retry it (in bulk with --only failed and --only compensated), or '
+      ? `retry it with "settee workflow bulk retry ${name} --only reported --group ${group}", or `
       : ''
   const page = `/${noun}s/${encodeURIComponent(name)}`
   const hasPage = count === 1 && id !== '' && kind !== 'missedTime'
@@ -56,13 +59,14 @@ export function describeReports({ name: noun }: Kind, reports: ReportView): Modu
     values: { [noun]: name, ids: shownId + others, group, reason, count, command },
     message: `${noun} "${name}" with id "${shownId}"${others} ${reportPhrases[kind]}: ${reason}; ${retry}handle it manually and run "${command}"`,
     since,
-    page: hasPage ? `${page}/${encodeURIComponent(id)}` : page,
+    page: hasPage ? `${page}/${encodeURIComponent(id)}` : `${page}?only=reported&group=${group}`,
   }
 }
 
 export function describeUnserved(kind: Kind, name: string, count: number): Finding {
   const message = `no application orchestrates ${kind.name} "${name}" (${count} open); run that version until all its ${kind.name}s have ended`
-  return describeVersion(kind, name, { kind: 'unserved', values: { count }, message })
+  const finding = describeVersion(kind, name, { kind: 'unserved', values: { count }, message })
+  return { ...finding, page: `${finding.page}?only=open` }
 }
 
 function describeOthers(count: number): string {
@@ -81,12 +85,14 @@ export function createCombiners(
     const count = group.reduce((sum, one) => sum + countOf(one), 0)
     if (oldest.kind === 'unserved') return { ...describeUnserved(kind, name, count), since }
     const id = ids.slice(0, ids.length - describeOthers(countOf(oldest)).length)
+    const shared = { count, group: String(values['group'] ?? '') }
     const reason = String(values['reason'])
     if (Object.hasOwn(reportPhrases, oldest.kind)) {
-      const reports = { name, group: String(values['group']), count, why: reason, ids: [id] }
+      const reports = { ...shared, name, why: reason, ids: [id] }
       return group.length === 1 ? oldest : describeReports(kind, { ...oldest, ...reports })
     }
-    return { ...describeStuck(kind, name, { ...oldest, count, id, reason }), id: oldest.id, since }
+    const finding = describeStuck(kind, name, { ...oldest, ...shared, id, reason })
+    return { ...finding, id: oldest.id, since }
   }
   const counted = [...kind.incidentKinds, ...Object.keys(reportPhrases), 'unserved'].map(
     (one) => [one, combine] as const,

@@ -21,5 +21,5 @@ export {
   sanitize,
   unreadable,
 } from './problem.ts'
-export { isReported } from './reports.ts'
+export { isReported, selectReports } from './reports.ts'
 export { keepUndelivered } from './undelivered.ts'

@@ -110,8 +110,11 @@ export class Monitor {
       .concat(reports.map((group) => describeReports(this.kind, group)))
   }
 
-  /** A firing moves within `stuck` whenever it runs, so the oldest firings choose the causes. */
-  *#stuckIncidentsOf(name: string, stuck: readonly Firing[]): Generator<Finding> {
+  /**
+   * Splits the stuck firings of one version into those of each incident, oldest first. A firing moves
+   * within `stuck` whenever it runs, so the oldest firings choose the causes.
+   */
+  groupStuck(stuck: readonly Firing[]): Map<string, Firing[]> {
     const causes = new Set<string>()
     const suffixOf = (firing: Firing): string => {
       const cause = firing.phase === 'dead' ? undefined : reportedProblemOf(firing)?.cause
@@ -119,20 +122,25 @@ export class Monitor {
       if (causes.size < maxCauses) causes.add(cause)
       return causes.has(cause) ? `:${hash53(cause).toString(36)}` : ''
     }
-    const groups = Map.groupBy(
+    return Map.groupBy(
       stuck.toSorted((one, other) => one.id - other.id),
       (one) => this.kind.incidentKindOf(one) + suffixOf(one),
     )
-    for (const firings of groups.values()) {
+  }
+
+  *#stuckIncidentsOf(name: string, stuck: readonly Firing[]): Generator<Finding> {
+    for (const [group, firings] of this.groupStuck(stuck)) {
       const oldest = firings[0]!
+      const kind = this.kind.incidentKindOf(oldest)
       const finding = describeStuck(this.kind, name, {
-        kind: this.kind.incidentKindOf(oldest),
+        kind,
+        group,
         count: firings.length,
         id: oneLine(oldest.key),
         reason: problemOf(oldest)!.message,
         page: pageOf(this.kind, oldest),
       })
-      yield { ...finding, id: finding.id + suffixOf(oldest) }
+      yield { ...finding, id: finding.id + group.slice(kind.length) }
     }
   }
 

@@ -18,7 +18,7 @@ export function failureViewOf(firing: Firing, sagaLog: SagaLog | undefined): Sag
   if (stack === '') return undefined
   return {
     step: last?.key ?? problem!.key,
-    errors: last?.error ? [sanitize(last.error)] : [],
+    errors: last?.error ? [sanitize(last.error)] : problem ? [problem.message] : [],
     stack,
   }
 }

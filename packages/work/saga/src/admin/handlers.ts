@@ -9,6 +9,7 @@ import {
   callAll,
   callOwner,
   defineService,
+  describeIds,
   dismissReports,
   dismissReportsOf,
   eraseInstance,
@@ -21,12 +22,13 @@ import {
   requireLive,
   routeById,
   startByOperator,
+  type StoredAction,
 } from '@settee/durable/internal/admin'
 import { badOption } from '@settee/durable/internal/core'
 import { hasUnhandledEvents, sanitize, splitName } from '@settee/durable/internal/server'
 import type { Instances, Monitor, Service } from '@settee/durable/internal/server'
 import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
-import { hash53, sleep } from '@settee/kit/internal'
+import { hash53, several, sleep } from '@settee/kit/internal'
 import { findNewIdProblem } from '@settee/scheduler/internal/durable'
 import { isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { Offer, ActionResult, SagaView } from '../api.ts'
@@ -34,7 +36,7 @@ import { eventsKey } from '../core/events.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { definitionOf } from './definition.ts'
 import { refusalError, sagaKind } from './kind.ts'
-import { readEntry } from './log-views.ts'
+import { findProcessing, outcomeService } from './late-outcomes.ts'
 import { queryHandlers, showSaga, type Handlers } from './queries.ts'
 import { availableActionsOf, awaitedEventsOf, viewOf } from './views.ts'
 
@@ -62,20 +64,29 @@ const startService = defineService(
     startByOperator(monitor, call),
 )
 
-/** Returns the number of sagas. It needs no worker, because the version may no longer be deployed. */
-const dismissEndedService = defineService('dismissEnded', async ({ monitor }, saga: string) => {
-  const stuckByJob = monitor.stuck()
-  const ended = monitor.jobs(saga).flatMap((job) => stuckByJob.get(job)?.filter(isOver) ?? [])
-  // Use batches, so that applications can write to the journal between them.
-  for (let i = 0; i < ended.length; i += dismissBatchSize)
-    await Promise.all(ended.slice(i, i + dismissBatchSize).map((one) => closeFiring(monitor, one)))
-  return ended.length
-})
+/** Returns the ids. It needs no worker, because the version may no longer be deployed. */
+const dismissEndedService = defineService(
+  'dismissEndedIds',
+  async ({ monitor }, { saga, ids, dryRun }: Parameters<Handlers['dismissEnded']>[0]) => {
+    const [stuckByJob, selected] = [monitor.stuck(), ids && new Set(ids)]
+    const ended = monitor
+      .jobs(saga)
+      .flatMap((job) => stuckByJob.get(job)?.filter(isOver) ?? [])
+      .filter(({ key }) => selected?.has(key) ?? true)
+    // Use batches, so that applications can write to the journal between them.
+    for (let i = 0; i < ended.length && !dryRun; i += dismissBatchSize)
+      await Promise.all(
+        ended.slice(i, i + dismissBatchSize).map((one) => closeFiring(monitor, one)),
+      )
+    return ended.map(({ key }) => key)
+  },
+)
 
 export const handlerServices: readonly Service[] = [
   handlersById.service,
   startService,
   dismissEndedService,
+  outcomeService,
 ]
 
 export function createHandlers(instances: Instances): Handlers {
@@ -101,7 +112,7 @@ export function createHandlers(instances: Instances): Handlers {
       })
       return { isNew, version: splitName(job).version, workerCount }
     },
-    reports: ({ limit }) => listReports(instances, limit),
+    reports: (request) => listReports(instances, request),
     dismissReports: ({ saga: name, ...selection }, call) =>
       dismissReports(instances, { name, ...selection }, call),
     async erase({ saga, id }, { describe }) {
@@ -109,12 +120,14 @@ export function createHandlers(instances: Instances): Handlers {
       describe({ message: `erased the data of saga "${saga}" with id "${id}"` })
       return { isFound }
     },
-    async dismissEnded({ saga }, { describe }) {
-      await findVersion(instances, saga)
-      const counts = await callAll(instances, dismissEndedService, saga)
-      const count = counts.reduce((sum, one) => sum + one, 0)
-      describe({ message: `dismissed the unused events of ${count} ended sagas named "${saga}"` })
-      return { count }
+    async dismissEnded(request, { describe }) {
+      await findVersion(instances, request.saga)
+      const ids = (await callAll(instances, dismissEndedService, request)).flat()
+      describe({
+        message: `dismissed the unused events of ${several(ids.length, 'ended saga')} named "${request.saga}"`,
+        before: describeIds(ids),
+      })
+      return { count: ids.length, ids }
     },
   }
 }
@@ -224,7 +237,9 @@ async function sendEvent(
   const isConsumed = mayBeRefused
     ? (await waitForActionOutcome(monitor, firing, index, 0, { isRead })) === 'followed'
     : undefined
+  const isUndecided = isNew && isConsumed === false && !isRead()
   describe({
+    ...(isUndecided && { pending: storedActionOf(firing, index) }),
     message: isNew
       ? `sent event "${event}" to saga "${saga}" with id "${id}"`
       : `did not send event "${event}" to saga "${saga}" with id "${id}" again: its signal id was already used`,
@@ -246,6 +261,7 @@ async function requestAction(
   let outcome: ActionResult['outcome'] = monitor.hasActiveWorker(firing.job)
     ? 'followed'
     : 'waiting'
+  let pending: StoredAction | undefined
   if (action === 'forward' && key === '') await writer.submit('retry', { job, firing: firing.id })
   else {
     const [signalId, from] = [randomUUID(), history.entries.length]
@@ -254,21 +270,23 @@ async function requestAction(
     await durables.signal({ job, id: request.id, signalId, text }, true)
     // A signal does not wake a saga whose start is delayed, so start it now.
     if (key === '' && from === 0) await writer.submit('due', { firing: firing.id })
-    outcome = await waitForActionOutcome(
-      monitor,
-      firing,
-      history.signals.findLastIndex((one) => one.text === text),
-      from,
-    )
+    const index = history.signals.findLastIndex((one) => one.text === text)
+    outcome = await waitForActionOutcome(monitor, firing, index, from)
+    if (outcome === 'waiting') pending = storedActionOf(firing, index)
   }
   const saga = viewOf(firing)
   describe({
     message:
       `requested ${action} for saga "${saga.saga}" with id "${saga.id}"${key && ` at step "${key}"`}`.trim(),
     before,
-    after: outcome === 'waiting' ? 'the action waits for a worker' : saga.status,
+    after: pending === undefined ? saga.status : '',
+    pending,
   })
   return { outcome, saga }
+}
+
+function storedActionOf({ job, key, id }: Firing, signal: number): StoredAction {
+  return { name: splitName(job).name, id: key, run: id, signal }
 }
 
 function resolveStep(firing: Firing, action: Offer['action'], requestedStep = ''): string {
@@ -312,8 +330,8 @@ async function waitForActionOutcome(
 ): Promise<ActionResult['outcome']> {
   const { clock, durables } = monitor.scheduler
   for (const untilMs = clock.monotonic() + actionTimeoutMs; ;) {
-    for (const entry of firing.history!.entries.slice(from).map(readEntry)) {
-      if (entry?.is !== 'heard' || entry.index !== index) continue
+    const entry = findProcessing(firing, index, from)
+    if (entry !== undefined) {
       if (entry.refusal === undefined) return 'followed'
       const error = sanitize(entry.refusal)
       throw refusalError(event ? stepMessages.format('saga.eventKept', { error }) : error)

@@ -56,6 +56,11 @@ export function readEntry(text: string): Entry | undefined {
   return v.is(entrySchema, value) ? (value as Entry) : undefined
 }
 
+export function isFromOperator({ text }: StoredSignal): boolean {
+  const signal = text.includes('"by":') ? read(text) : undefined
+  return v.is(signalSchema, signal) && signal.by !== undefined
+}
+
 export function inputOf(firing: Firing): string {
   if (isErased(firing)) return erasedText
   const value = read(firing.payload)

@@ -19,7 +19,7 @@ import { createOffer, findAvailableActions } from './actions.ts'
 import { definitionOf } from './definition.ts'
 import { failureViewOf } from './failure.ts'
 import { sagaKind } from './kind.ts'
-import { entryViewsOf, inputOf, readEntry, signalViewOf } from './log-views.ts'
+import { entryViewsOf, inputOf, isFromOperator, readEntry, signalViewOf } from './log-views.ts'
 import { outcomeOf } from './outcome.ts'
 
 type Wait = SagaView['waits'][number]
@@ -72,10 +72,20 @@ export function detailOf(monitor: Monitor, firing: Firing): SagaDetail {
     offers: availableActionsOf(firing, sagaLog),
     awaitedEvents: awaitedEventsOf(firing, sagaLog),
     pending: pendingSignals.slice(-maxPendingSignals).map((one) => signalViewOf('pending', one)),
+    signalCount: firing.history!.signals.length,
+    operatorSignalCount: countOperatorSignals(firing, sagaLog),
     entries: entryViewsOf(firing),
     failure: failureViewOf(firing, sagaLog),
     log: logViewOf(monitor, firing),
   }
+}
+
+function countOperatorSignals({ history }: Firing, sagaLog: SagaLog | undefined): number {
+  const refusals = sagaLog?.entries.flatMap((one) =>
+    one.is === 'heard' && one.refusal ? one.index : [],
+  )
+  const refused = new Set(refusals)
+  return history!.signals.filter((one, index) => !refused.has(index) && isFromOperator(one)).length
 }
 
 export function availableActionsOf(firing: Firing, sagaLog = sagaLogOf(firing)): Offer[] {

@@ -18,7 +18,7 @@ import {
   renderFailure,
   renderLog,
 } from '@settee/durable/internal/cli'
-import { statusLabels } from '@settee/durable/internal/text'
+import { shownStatusOf, statusLabels } from '@settee/durable/internal/text'
 import { oneLine, wrapText, type ResponseOf } from '@settee/kit/internal'
 import type { EntryView, ActionResult, sagaApi, SagaDetail, SagaView } from '../api.ts'
 
@@ -64,7 +64,7 @@ export function renderSagas(items: readonly SagaView[]): string {
     columns: {
       saga: ({ saga, version }) => `${saga}@${version}`,
       id: (one) => one.id,
-      state: (one) => formatLabel(statusLabels, 'status', one.status),
+      state: (one) => formatLabel(statusLabels, 'status', shownStatusOf(one)),
       started: (one) => formatInstant(one.startedAt),
       step: ({ waits }) => waits.map(({ step }) => describeStep(step)).join(', '),
     },

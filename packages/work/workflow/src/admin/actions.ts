@@ -10,20 +10,23 @@ import {
   isOpen,
   requireLive,
   withdrawMovedReport,
+  type StoredAction,
 } from '@settee/durable/internal/admin'
-import { buildCancellation } from '@settee/durable/internal/core'
-import { isDismissible, sanitize } from '@settee/durable/internal/server'
+import { buildCancellation, isCancellation } from '@settee/durable/internal/core'
+import { isDismissible, problemOf, sanitize } from '@settee/durable/internal/server'
 import type { Instances, Monitor } from '@settee/durable/internal/server'
 import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
-import { hash53, isSetteeError, sleep, systemClock } from '@settee/kit/internal'
+import { editDistance, hash53, isSetteeError, sleep, systemClock } from '@settee/kit/internal'
 import { hasSignal, isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { ActionResult } from '../api.ts'
 import type { Signal } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
+import { findWithdrawals } from '../core/withdrawals.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { encodeValue } from '../values.ts'
 import { examineCancel, examineFamily } from './cancel.ts'
+import { findDismissal } from './dismissals.ts'
 import { findMissedReplies } from './missed-replies.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { findProcessing } from './processing.ts'
@@ -48,6 +51,8 @@ export interface Action {
   readonly waitMs: number
   /** The latest run, if the caller has just found it. A search in the archive is slow. */
   readonly found?: Firing | undefined
+  /** Is called if the action is stored, and a worker has yet to apply or refuse it. */
+  readonly onStored?: (stored: StoredAction) => void
 }
 
 type Request = Pick<Signal, 'event' | 'order' | 'key' | 'value' | 'isRepeat' | 'failedKey'>
@@ -63,20 +68,53 @@ export function createAction(
   return { ...fields, instances, monitor: instances.monitor, recordings: recordingsOf(instances) }
 }
 
+export interface EventRequest {
+  readonly event: string
+  readonly value: unknown
+  /** The wait that must be open. */
+  readonly step?: string | undefined
+  readonly early: boolean
+}
+
 export async function sendEvent(
   action: Action,
-  event: string,
-  value: unknown,
+  request: EventRequest,
 ): Promise<{ readonly outcome: ActionOutcome; readonly isNew: boolean }> {
+  const { event, value } = request
   if (event === '') throw badOption('name the event to send')
   const firing = await findLive(action)
   if (hasSignal(firing, action.signalId)) return { outcome: 'waiting', isNew: false }
-  const isAwaited = readSummary(firing.history!.summary)?.awaitedEvents.includes(event) === true
-  const outcome = await send(isAwaited ? action : { ...action, waitMs: 0 }, firing, {
-    event,
-    value,
-  })
-  return { outcome, isNew: true }
+  // No worker decides about an early event until the code waits for it.
+  const sender = checkEvent(firing, request) ? action : { ...action, waitMs: 0, onStored() {} }
+  return { outcome: await send(sender, firing, { event, value }), isNew: true }
+}
+
+/** Returns whether the workflow waits for the event now. Throws if the event is a known mistake. */
+export function checkEvent(firing: Firing, { event, step, early }: EventRequest): boolean {
+  if (!isOpen(firing)) throw endedError(firing)
+  const { awaitedEvents = [], open = [] } = readSummary(firing.history!.summary) ?? {}
+  if (step && !open.some(({ key, events }) => key === step && events?.includes(event)))
+    throw refusalError(messageCatalog.format('workflow.notWaitingForEvent', { event, key: step }))
+  if (awaitedEvents.includes(event)) return true
+  const awaited = early ? undefined : awaitedEvents.find((name) => isMisspelt(event, name))
+  if (awaited === undefined) return false
+  throw refusalError(messageCatalog.format('workflow.similarEvent', { awaited, event }))
+}
+
+/** Short or numbered names, such as `part-1` and `part-2`, are similar on purpose. */
+function isMisspelt(event: string, awaited: string): boolean {
+  if (awaited.length < 4 || event.replaceAll(/\d/g, '') === awaited.replaceAll(/\d/g, ''))
+    return false
+  return editDistance(event.toLowerCase(), awaited.toLowerCase()) <= 1
+}
+
+export async function withdraw(action: Action, event: string): Promise<ActionOutcome> {
+  const firing = await findLive(action)
+  if (!isOpen(firing)) throw endedError(firing)
+  const { history, signals } = await action.recordings.read(firing)
+  if (!findWithdrawals(history, signals, problemOf(firing)?.kind === 'bug').has(event))
+    throw refusalError(messageCatalog.format('workflow.notWithdrawable', { event }))
+  return send(action, firing, { order: 'withdraw', key: event })
 }
 
 /** @param pivot a pivot step with an unknown outcome, which the operator knows to have had no effect. */
@@ -101,28 +139,35 @@ export async function cancelWorkflow(
     ? first
     : await poll(action, firing, (current) => examineCancel(current, signalId).decision)
   if (decision !== undefined && 'refusal' in decision) throw refusalError(decision.refusal.message)
-  return decision === undefined ? 'waiting' : 'followed'
+  if (decision !== undefined) return 'followed'
+  return reportStored(action, firing, firing.history!.signals.findLastIndex(isCancellation))
 }
 
-/** Without a step, resumes a dead workflow, or does what {@link planRetry} decides. */
-export async function retry(
+export interface RetryRequest {
+  readonly step?: string | undefined
+  readonly acceptRisk: boolean
+  readonly includeDismissed: boolean
+}
+
+/**
+ * Throws if the retry is refused, and otherwise returns the function that sends it. Without a step,
+ * that resumes a dead workflow, or does what {@link planRetry} decides.
+ */
+export async function prepareRetry(
   action: Action,
-  step = '',
-  acceptsRisk = false,
-): Promise<ActionOutcome> {
-  const { monitor, recordings, signalId } = action
-  const { writer } = monitor.scheduler
+  { step = '', acceptRisk, includeDismissed }: RetryRequest,
+): Promise<() => Promise<ActionOutcome>> {
+  const { instances, recordings, signalId } = action
   const found = action.found ?? (await recordings.find(action))
-  if (hasSignal(found, signalId)) return 'waiting'
+  if (hasSignal(found, signalId)) return async () => 'waiting'
   if (isErased(found)) throw refusalError(messageCatalog.format('workflow.erased'))
-  if (found.phase === 'dead' && step === '') {
-    await writer.submit('retry', { job: found.job.name, firing: found.id })
-    return monitor.hasActiveWorker(found.job) ? 'followed' : 'waiting'
-  }
+  if (found.phase === 'dead' && step === '') return () => wake(action, found)
+  if (!includeDismissed && (await findDismissal(instances, found)) === 'dismissed')
+    throw refusalError(messageCatalog.format('workflow.dismissed'))
   const { history } = await recordings.read(found)
   const checkRisk = async (key: string, ownRisk: string | undefined): Promise<void> => {
-    if (acceptsRisk) return
-    const error = ownRisk ?? (await findRiskOfRelatives(action.instances, found, history, key))
+    if (acceptRisk) return
+    const error = ownRisk ?? (await findRiskOfRelatives(instances, found, history, key))
     if (error !== undefined)
       throw refusalError(messageCatalog.format('workflow.needsConsent', { error }))
   }
@@ -130,19 +175,23 @@ export async function retry(
     const { key = '', ...request } = buildRetry(found, history, step)
     if (!request.isRepeat && history.operations.has(key))
       await checkRisk(key, findRiskOfRepeat(history, key, false))
-    return sendRetry(action, found, history, { ...request, key })
+    return () => sendRetry(action, found, history, { ...request, key })
   }
   const plan = planRetry(found, history)
   if (plan.kind === 'refuse') throw refusalError(plan.reason)
-  if (plan.kind === 'continue') {
-    const { key, failedKey, risk } = plan
-    await checkRisk(key, risk)
-    return sendRetry(action, found, history, { order: 'retry', key, failedKey })
-  }
-  const live = await findLive(action)
-  if (plan.kind === 'repeat') return repeatSteps(action, live, plan.keys)
-  await writer.submit('due', { firing: live.id })
-  return monitor.hasActiveWorker(live.job) ? 'followed' : 'waiting'
+  if (plan.kind === 'wake') return async () => wake(action, await findLive(action))
+  if (plan.kind === 'repeat')
+    return async () => repeatSteps(action, await findLive(action), plan.keys)
+  const { key, failedKey, risk } = plan
+  await checkRisk(key, risk)
+  return () => sendRetry(action, found, history, { order: 'retry', key, failedKey })
+}
+
+async function wake({ monitor }: Action, { id, job, phase }: Firing): Promise<ActionOutcome> {
+  const { writer } = monitor.scheduler
+  if (phase === 'dead') await writer.submit('retry', { job: job.name, firing: id })
+  else await writer.submit('due', { firing: id })
+  return monitor.hasActiveWorker(job) ? 'followed' : 'waiting'
 }
 
 /** The last signal has the action's id, so that a repeat completes an interrupted action. */
@@ -153,7 +202,11 @@ async function repeatSteps(
 ): Promise<ActionOutcome> {
   for (const key of others) {
     const signalId = String(hash53(`${action.signalId} ${key}`))
-    await send({ ...action, signalId, waitMs: 0 }, firing, { order: 'retry', key, isRepeat: true })
+    await send({ ...action, signalId, waitMs: 0, onStored() {} }, firing, {
+      order: 'retry',
+      key,
+      isRepeat: true,
+    })
   }
   return send(action, firing, { order: 'retry', key: first!, isRepeat: true })
 }
@@ -263,14 +316,26 @@ async function awaitProcessing(
   from: number,
   isEvent = false,
 ): Promise<ActionOutcome> {
+  let [last, index] = [firing, -1]
   const processing = await poll(action, firing, (current) => {
-    const index = current.history!.signals.findLastIndex((one) => one.text === text)
+    last = current
+    index = current.history!.signals.findLastIndex((one) => one.text === text)
     const start = current.id === firing.id ? from : 0
     return index < 0 ? undefined : findProcessing(current, index, start)
   })
-  if (processing?.refusal === undefined) return processing === undefined ? 'waiting' : 'followed'
+  if (processing === undefined) return reportStored(action, last, index)
+  if (processing.refusal === undefined) return 'followed'
   const error = sanitize(processing.refusal)
   throw refusalError(isEvent ? stepMessages.format('saga.eventKept', { error }) : error)
+}
+
+function reportStored(
+  { workflow, id, onStored }: Action,
+  firing: Firing,
+  signal: number,
+): 'waiting' {
+  if (signal >= 0) onStored?.({ name: workflow, id, run: firing.id, signal })
+  return 'waiting'
 }
 
 /** Returns undefined if `find` has found nothing by the time limit, or if no worker can run. */

@@ -1,13 +1,15 @@
 /** Builds the response of the method `show`. */
 import { isOpen, logViewOf, rowOf, traceIdOf } from '@settee/durable/internal/admin'
-import { isDismissible, isReported, sanitize } from '@settee/durable/internal/server'
-import type { Monitor } from '@settee/durable/internal/server'
+import { isDismissible, isReported, problemOf, sanitize } from '@settee/durable/internal/server'
+import type { Instances } from '@settee/durable/internal/server'
 import { undoSuffix } from '@settee/durable/internal/text'
 import { messageOf } from '@settee/kit/internal'
 import { isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { Offer, WorkflowDetail } from '../api.ts'
 import { History } from '../core/history.ts'
+import { findWithdrawals } from '../core/withdrawals.ts'
 import { examineCancel } from './cancel.ts'
+import { findDismissal } from './dismissals.ts'
 import { failureViewOf, hasRefused } from './failure.ts'
 import { readSummary } from './outcome.ts'
 import type { Recording, Recordings, RunSelector } from './recording.ts'
@@ -21,11 +23,14 @@ interface DetailRequest extends RunSelector {
   readonly limit: number
 }
 
+const maxWithdrawals = 5
+
 export async function showWorkflow(
-  monitor: Monitor,
+  instances: Instances,
   recordings: Recordings,
   request: DetailRequest,
 ): Promise<WorkflowDetail> {
+  const { monitor } = instances
   const { workflow, id, run, limit } = request
   const firing = await recordings.findRecent(request)
   const isSelected = (run ?? request.runNumber ?? request.generation) !== undefined
@@ -49,6 +54,7 @@ export async function showWorkflow(
     isComplete: isTrimmed !== true && problem === undefined,
     ...(isErased(firing) && { isErased: true }),
     ...(isReported(monitor, firing) && { isReported: true }),
+    ...(isLatest && (await dismissalViewOf(instances, firing))),
     parent: parent && relativeOf(parent),
     input: valueOf('input'),
     result: valueOf('result'),
@@ -58,16 +64,29 @@ export async function showWorkflow(
     workerCount: monitor.workerCountOf(firing.job),
     isPaused: firing.job.isPaused,
     pivot: readSummary(summary)?.pivot ?? '',
-    offers: offersOf(firing, recording.history),
+    offers: offersOf(firing, recording),
     ...(isLatest && problem === undefined && retryViewOf(firing, recording.history)),
     failure: failureViewOf(firing, recording.history),
     log: logViewOf(monitor, firing),
     eventTypes: eventTypesOf(recording.history),
+    operatorSignalCount: recording.signals.filter(
+      ({ by }, index) => by !== undefined && !recording.history.refusals.has(index),
+    ).length,
+    eventCount: recording.signals.filter(({ event }) => event !== undefined).length,
     signals: signalViewsOf(firing, recording),
     operationCount,
     from,
     steps: stepViewsOf(firing, recording, from - 1, limit),
   }
+}
+
+/** The page must load while another partition is away. A retry asks again. */
+async function dismissalViewOf(
+  instances: Instances,
+  firing: Firing,
+): Promise<Pick<WorkflowDetail, 'isDismissed'>> {
+  const dismissal = await findDismissal(instances, firing).catch(() => 'unknown')
+  return dismissal === 'dismissed' ? { isDismissed: true } : {}
 }
 
 function runViewOf({ run, deadlineAt }: History): Pick<WorkflowDetail, 'runNumber' | 'deadlineAt'> {
@@ -95,7 +114,7 @@ function eventTypesOf({ open }: History): WorkflowDetail['eventTypes'] {
   return Array.from(types, ([event, type]) => ({ event, type }))
 }
 
-function offersOf(firing: Firing, history: History): Offer[] {
+function offersOf(firing: Firing, { history, signals }: Recording): Offer[] {
   if (firing.stop !== '' || !(isOpen(firing) || isOver(firing))) return []
   const offers: Offer[] = []
   const add = (action: Offer['action'], step = '') => offers.push({ action, step })
@@ -109,13 +128,18 @@ function offersOf(firing: Firing, history: History): Offer[] {
   }
   const open = readSummary(firing.history!.summary)?.open ?? []
   for (const { key, kind } of open) if (kind === 'sleep') add('skip', key)
+  const hasBug = problemOf(firing)?.kind === 'bug'
+  for (const event of findWithdrawals(history, signals, hasBug).keys().take(maxWithdrawals))
+    add('withdraw', event)
   for (const step of findCancelOptions(firing, history)) add('cancel', step)
   add('terminate')
   return offers
 }
 
-/** Returns '' if a plain cancellation is possible, and each pivot whose outcome is unknown. */
-function findCancelOptions(firing: Firing, { cancellation, pivots }: History): string[] {
+/** Returns '' if a plain cancellation is possible, and otherwise the pivots that can be set aside. */
+function findCancelOptions(firing: Firing, history: History): string[] {
+  const { cancellation, pivots, blockingChild } = history
+  if (blockingChild !== undefined) return [blockingChild.key]
   if (examineCancel(firing, '').decision === undefined) return ['']
   const unknown = [...pivots.values()].filter(({ outcome }) => outcome?.status === 'unknown')
   return cancellation === undefined ? unknown.map(({ key }) => key) : []

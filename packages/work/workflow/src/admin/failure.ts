@@ -7,6 +7,7 @@ import type { Firing } from '@settee/scheduler/internal/module'
 import type { WorkflowDetail } from '../api.ts'
 import type { History } from '../core/history.ts'
 import type { Operation } from '../core/operation.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { decodeError } from '../values.ts'
 
 type CodedError = Error & { readonly code?: string | number }
@@ -48,7 +49,13 @@ export function hasRefused(history: History): boolean {
 export function failureViewOf(firing: Firing, history: History): WorkflowDetail['failure'] {
   const problem = hasEnded(firing) ? undefined : problemOf(firing)
   const { close } = history
-  if (problem?.key || problem?.stack) return describe(history, problem.key, problem)
+  if (problem?.key || problem?.stack) {
+    const view = describe(history, problem.key, problem)
+    if (view === undefined || view.errors.length > 0) return view
+    // The history has no entry for the error of a bug.
+    const { message } = problem
+    return { ...view, errors: [messageCatalog.identify(message)?.values['error'] ?? message] }
+  }
   if (close?.how !== 'failed') return undefined
   return describe(history, findFailedOperation(history)?.key ?? '', close)
 }

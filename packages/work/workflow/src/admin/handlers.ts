@@ -14,6 +14,7 @@ import {
   routeById,
   rowOf,
   startByOperator,
+  type StoredAction,
 } from '@settee/durable/internal/admin'
 import { splitName, type Instances, type Service } from '@settee/durable/internal/server'
 import { several } from '@settee/kit/internal'
@@ -21,8 +22,8 @@ import { findNewIdProblem } from '@settee/scheduler/internal/durable'
 import type { ActionResult } from '../api.ts'
 import { badOption } from '../errors.ts'
 import { encodeInput } from '../values.ts'
-import { cancelWorkflow, createAction, dismiss, retry, sendEvent, skip } from './actions.ts'
-import type { Action, ActionOutcome } from './actions.ts'
+import { cancelWorkflow, createAction, dismiss, prepareRetry, sendEvent } from './actions.ts'
+import { skip, withdraw, type Action, type ActionOutcome } from './actions.ts'
 import { applyToMany } from './bulk.ts'
 import { workflowKind } from './kind.ts'
 import { queryHandlers, queryHandlersById, type Handlers } from './queries.ts'
@@ -50,7 +51,7 @@ export function createHandlers(instances: Instances): Handlers {
     ...queryHandlers(instances),
     ...handlersById.route(instances),
     start: (fields, call) => start(instances, fields, call),
-    reports: ({ limit }) => listReports(instances, limit),
+    reports: (request) => listReports(instances, request),
     dismissReports: ({ workflow: name, ...selection }, call) =>
       dismissReports(instances, { name, ...selection }, call),
     async erase({ workflow, id }, { describe }) {
@@ -62,31 +63,47 @@ export function createHandlers(instances: Instances): Handlers {
   }
 }
 
+/** @param verb begins the message in the change log, and is followed by the workflow. */
+async function act<Result extends { readonly outcome: ActionOutcome }>(
+  instances: Instances,
+  { workflow, id, signalId = randomUUID() }: ActionRequest,
+  { by, describe }: ApiCall,
+  apply: (action: Action) => Promise<Result>,
+  verb: (result: Result) => string,
+): Promise<Result & ActionResult> {
+  const view = async () => viewOf(rowOf(await findInstance(instances, workflow, id)))
+  const before = await view()
+  let pending: StoredAction | undefined
+  const onStored = (stored: StoredAction): void => void (pending = stored)
+  const result = await apply(
+    createAction(instances, { workflow, id, by, signalId, waitMs, onStored }),
+  )
+  const after = await view()
+  describe({
+    message: `${verb(result)} workflow "${after.workflow}" with id "${id}"`,
+    before: before.status,
+    after: pending === undefined ? after.status : '',
+    pending,
+  })
+  return { ...result, workflow: after }
+}
+
 /** These handlers run in the partition of the workflow. */
 function createHandlersById(
   instances: Instances,
 ): Pick<
   Handlers,
-  'show' | 'value' | 'query' | 'signal' | 'cancel' | 'terminate' | 'retry' | 'skip' | 'dismiss'
+  | 'show'
+  | 'value'
+  | 'query'
+  | 'signal'
+  | 'withdraw'
+  | 'cancel'
+  | 'terminate'
+  | 'retry'
+  | 'skip'
+  | 'dismiss'
 > {
-  /** @param verb begins the message in the change log, and is followed by the workflow. */
-  async function act<Result extends { readonly outcome: ActionOutcome }>(
-    { workflow, id, signalId = randomUUID() }: ActionRequest,
-    { by, describe }: ApiCall,
-    apply: (action: Action) => Promise<Result>,
-    verb: (result: Result) => string,
-  ): Promise<Result & ActionResult> {
-    const view = async () => viewOf(rowOf(await findInstance(instances, workflow, id)))
-    const before = await view()
-    const result = await apply(createAction(instances, { workflow, id, by, signalId, waitMs }))
-    const after = await view()
-    describe({
-      message: `${verb(result)} workflow "${after.workflow}" with id "${id}"`,
-      before: before.status,
-      after: result.outcome === 'waiting' ? 'stored for a worker' : after.status,
-    })
-    return { ...result, workflow: after }
-  }
   const request = (
     verb: string,
     fields: ActionRequest,
@@ -94,6 +111,7 @@ function createHandlersById(
     apply: (action: Action) => Promise<ActionOutcome>,
   ) =>
     act(
+      instances,
       fields,
       call,
       async (action) => ({ outcome: await apply(action) }),
@@ -102,24 +120,28 @@ function createHandlersById(
 
   return {
     ...queryHandlersById(instances),
-    signal({ event, value, ...fields }, call) {
+    signal({ event, value, step, early, ...fields }, call) {
       const data = parseJsonOption(workflowKind, 'value', value)
       return act(
+        instances,
         fields,
         call,
-        (action) => sendEvent(action, event, data),
+        (action) => sendEvent(action, { event, value: data, step, early }),
         ({ isNew }) => `${isNew ? 'sent' : 'did not repeat'} event "${event}" to`,
       )
     },
+    withdraw: ({ event, ...fields }, call) =>
+      request(`took back event "${event}" of`, fields, call, (action) => withdraw(action, event)),
     cancel: ({ step, ...fields }, call) =>
       request('cancelled', fields, call, (action) => cancelWorkflow(action, call.why, step)),
     terminate({ withoutCleanUp, ...fields }, call) {
       requireConfirmation(withoutCleanUp)
-      return act(fields, call, terminate, describeTermination)
+      return act(instances, fields, call, terminate, describeTermination)
     },
-    retry({ step, acceptRisk, ...fields }, call) {
+    retry(fields, call) {
+      const { step } = fields
       const verb = step ? `retried from step "${step}" the` : 'retried'
-      return request(verb, fields, call, (action) => retry(action, step, acceptRisk))
+      return request(verb, fields, call, async (action) => (await prepareRetry(action, fields))())
     },
     skip({ step, result, ...fields }, call) {
       const value = parseJsonOption(workflowKind, 'result', result)

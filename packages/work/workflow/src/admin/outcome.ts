@@ -8,6 +8,7 @@ type WorkflowOutcome = Pick<WorkflowView, 'status' | 'why'>
 
 const outcomeCache = new WeakMap<Firing, WorkflowOutcome>()
 const problemCache = new WeakMap<Firing, string>()
+const reported = new WeakSet<Firing>()
 
 /** Returns the status and reason of a workflow that has ended. */
 export function outcomeOf(firing: Firing): WorkflowOutcome {
@@ -22,6 +23,7 @@ function readOutcome(firing: Firing): WorkflowOutcome {
   try {
     const decoded = decodeResult(result)
     const { status, reason = '' } = decoded
+    if (decoded.report !== undefined) reported.add(firing)
     const problem = describeReport(decoded)
     if (problem !== undefined) problemCache.set(firing, sanitize(problem))
     if (endings.includes(status)) return { status, why: sanitize(reason) }
@@ -36,6 +38,12 @@ export function explainOutcome(firing: Firing): WorkflowOutcome {
   const { status, why } = outcomeOf(firing)
   const problem = problemCache.get(firing)
   return { status, why: [why, problem].filter(Boolean).join('; ') }
+}
+
+/** Whether the end of the workflow has raised a report, which may have been dismissed since. */
+export function wasReported(firing: Firing): boolean {
+  outcomeOf(firing)
+  return reported.has(firing)
 }
 
 /** Returns undefined if the text is unreadable. */

@@ -15,7 +15,7 @@ import { endings, type workflowApi } from '../api.ts'
 import { badOption } from '../errors.ts'
 import { serveOperatorQuery } from '../queries/serve.ts'
 import { showWorkflow } from './detail.ts'
-import { createRowDescriber } from './earlier-runs.ts'
+import { EarlierRuns, latestRunService } from './earlier-runs.ts'
 import { readHistoryPage } from './history-pages.ts'
 import { workflowKind } from './kind.ts'
 import { recordingsOf, type Recordings } from './recording.ts'
@@ -29,21 +29,28 @@ type ListRequest = Parameters<Handlers['list']>[0]
 /** The maximum number of steps of one run in a timeline. */
 const maxTimelineSteps = 30
 
-/** Earlier generations are listed only for a given id. */
+/** Earlier generations are listed only for a given id, and so are retried runs under a status. */
 const listService = defineService(
   'list',
   (instances, { awaits, ...filter }: SharedListRequest & Pick<ListRequest, 'awaits'>) => {
     const accepts = awaits ? (row: Row) => awaitsEvent(row, awaits) : undefined
-    const acceptsEnded = ({ history }: Firing) =>
-      history!.isContinued !== true || Boolean(filter.id)
-    const describe = createRowDescriber(instances.monitor)
+    const earlierRuns = new EarlierRuns(instances)
+    const omitsRetried = filter.only !== undefined && filter.only !== 'succeeded' && !filter.id
+    const acceptsEnded = (firing: Firing) =>
+      (firing.history!.isContinued !== true || Boolean(filter.id)) &&
+      !(omitsRetried && earlierRuns.isRetried(firing))
+    const describe = (row: Row) => earlierRuns.describe(row, omitsRetried)
     return listOwnForOperator(instances, { ...filter, accepts, acceptsEnded }, describe)
   },
 )
 
 const timeline = defineTimeline((firing, instances) => timelineOf(recordingsOf(instances), firing))
 
-export const queryServices: readonly Service[] = [listService, ...timeline.services]
+export const queryServices: readonly Service[] = [
+  listService,
+  latestRunService,
+  ...timeline.services,
+]
 
 export function queryHandlers(
   instances: Instances,
@@ -65,7 +72,7 @@ export function queryHandlersById(
 ): Pick<Handlers, 'show' | 'value' | 'query'> {
   const recordings = recordingsOf(instances)
   return {
-    show: (request) => showWorkflow(instances.monitor, recordings, request),
+    show: (request) => showWorkflow(instances, recordings, request),
     query: (request) => serveOperatorQuery(instances, request),
     async value({ source, ...selector }) {
       const firing = await recordings.find(selector)

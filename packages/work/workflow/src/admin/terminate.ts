@@ -71,6 +71,7 @@ export async function terminate(
   }
   if (errors.length > 0) throw errors[0]
   if (!first.wasOpen && totals.childCount === 0) throw endedError(root)
+  if (first.isStopping) action.onStored?.({ name: action.workflow, id: action.id, run: root.id })
   return { outcome: totals.isStopping ? 'waiting' : 'followed', childCount: totals.childCount }
 }
 

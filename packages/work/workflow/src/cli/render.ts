@@ -13,7 +13,7 @@ import {
   renderFailure,
   renderLog,
 } from '@settee/durable/internal/cli'
-import { statusLabels } from '@settee/durable/internal/text'
+import { shownStatusOf, statusLabels } from '@settee/durable/internal/text'
 import { oneLine, several } from '@settee/kit/internal'
 import type { ActionResult, BulkResult, StepView, ValueView } from '../api.ts'
 import type { WorkflowDetail, WorkflowView } from '../api.ts'
@@ -27,8 +27,9 @@ export function renderWorkflows(items: readonly WorkflowView[]): string {
     columns: {
       workflow: ({ workflow, version }) => `${workflow}@${version}`,
       id: (one) => one.id,
-      state: ({ status, hasLaterRun }) =>
-        formatLabel(labels, 'status', status) + (hasLaterRun ? ' (earlier run)' : ''),
+      state: (one) =>
+        formatLabel(labels, 'status', shownStatusOf(one)) +
+        (one.hasLaterRun ? ' (earlier run)' : one.isDismissed ? ' (dismissed)' : ''),
       started: ({ startedAt }) => (startedAt === 0 ? '' : formatInstant(startedAt)),
       step: ({ waits }) => waits.map(({ step }) => describeStep(step)).join(', '),
     },
@@ -143,13 +144,16 @@ function listCommands(detail: WorkflowDetail): string[] {
   const canRewind = detail.isLatest && detail.steps.some(({ retryRefusal }) => retryRefusal === '')
   const { retry, canRepeat } = detail
   const commands = [
-    ...(retry || canRepeat ? [`retry ${target}`] : []),
+    ...(retry || canRepeat
+      ? [`retry ${target}${detail.isDismissed ? ' --include-dismissed' : ''}`]
+      : []),
     ...detail.awaitedEvents.map((event) => `signal ${target} ${event} [--value JSON]`),
     ...(canRewind ? [`retry ${target} --step STEP`] : []),
     ...(detail.isReported
       ? [`dismiss-reports ${detail.workflow} --id ${quoteArgument(detail.id)}`]
       : []),
     ...detail.offers.map(({ action, step }) => {
+      if (action === 'withdraw') return `${action} ${target} ${quoteArgument(step)}`
       const flag = action === 'terminate' ? ' --without-clean-up' : ''
       return `${action} ${target}${step && ` --step ${quoteArgument(step)}`}${flag}`
     }),
@@ -162,6 +166,7 @@ const bulkLabels = {
   followed: 'done',
   waiting: 'stored for a worker',
   refused: 'refused',
+  'omitted.dismissed': 'omitted: dismissed',
   'omitted.superseded': 'omitted: has a later run',
   'omitted.child': 'omitted: a child',
   'omitted.refusal': 'omitted: ended by a refusal',

@@ -8,6 +8,7 @@ import type { Mailbox } from './mailbox.ts'
 import { hasSucceeded, type Operation } from './operation.ts'
 import { findRetryPoints } from './retry-points.ts'
 import type { Steps } from './steps.ts'
+import { findWithdrawals } from './withdrawals.ts'
 
 const maxReasonLength = 500
 
@@ -38,6 +39,7 @@ export class Actions {
     const { order, key = '' } = action
     if (order === 'cancel') return this.#cancel(action, index)
     if (order === 'dismiss') return this.#dismiss(index)
+    if (order === 'withdraw') return this.#withdraw(key, index)
     if (order !== 'retry' && order !== 'skip') return `the action "${order}" is unknown`
     const { host } = this.#agenda
     const operation = host.history.find(key)
@@ -99,6 +101,21 @@ export class Actions {
     const refusal = stepMessages.format('saga.eventDismissed')
     for (const signal of invalid.keys()) host.add({ is: 'processed', signal, refusal })
     invalid.clear()
+    return undefined
+  }
+
+  #withdraw(event: string, signal: number): string | undefined {
+    const { host } = this.#agenda
+    const earlier = host.signals.slice(0, signal)
+    const { index, wait } = findWithdrawals(host.history, earlier, host.isBlocked).get(event) ?? {}
+    if (index === undefined) return messageCatalog.format('workflow.notWithdrawable', { event })
+    if (wait !== undefined) {
+      const [runningKey] = host.running
+      if (runningKey !== undefined) return `step "${runningKey}" is running`
+      host.add({ is: 'rewind', key: wait, signal })
+    }
+    const refusal = messageCatalog.format('workflow.eventWithdrawn')
+    host.add({ is: 'processed', signal: index, refusal })
     return undefined
   }
 

@@ -234,11 +234,11 @@ export interface Signal {
   readonly mayBeUnused?: boolean
   /**
    * `retry` repeats a waiting step or compensation now, and rewinds to a step that has ended. `skip`
-   * ends a step, compensation or sleep. `dismiss` drops the events that are invalid. A `cancel` with
-   * the `key` of a pivot step says that the step, whose outcome is unknown, had no effect. Only an
-   * external workflow gets `suspend` and `resume`.
+   * ends a step, compensation or sleep. `dismiss` drops the events that are invalid, and `withdraw` an
+   * operator's event whose name is `key`. A `cancel` with the `key` of a pivot step says that the
+   * step, whose outcome is unknown, had no effect. Only an external workflow gets `suspend` and `resume`.
    */
-  readonly order?: 'cancel' | 'retry' | 'skip' | 'dismiss' | 'suspend' | 'resume'
+  readonly order?: 'cancel' | 'retry' | 'skip' | 'dismiss' | 'withdraw' | 'suspend' | 'resume'
   readonly key?: string
   /** The step was waiting when this `retry` was sent, so the retry never rewinds. */
   readonly isRepeat?: boolean

@@ -5,7 +5,10 @@ import type { Operation } from './operation.ts'
 import { handlerScopePrefix } from './request-entries.ts'
 
 /** Maps the key of each operation that can be repeated to the reason why a retry from it is refused, or to ''. */
-export function findRetryPoints(history: History): Map<string, string> {
+export function findRetryPoints(
+  history: History,
+  isPoint = (operation: Operation): boolean => isRepeatable(history, operation),
+): Map<string, string> {
   const points = new Map<string, string>()
   const handledUntil = findHandledUntil(history)
   const handled = messageCatalog.format('workflow.answeredSince')
@@ -14,7 +17,7 @@ export function findRetryPoints(history: History): Map<string, string> {
   let believedUntil = -1
   let undone: Operation | undefined
   for (const operation of history.operations.values()) {
-    if (isRepeatable(history, operation)) {
+    if (isPoint(operation)) {
       let refusal = ''
       // An earlier step is no way out if a request has been answered since then.
       if (operation.position <= believedUntil)
