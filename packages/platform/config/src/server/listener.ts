@@ -121,8 +121,9 @@ class ClientConnection implements MessageHandlers {
     const [sender, session] = [this.#requireInstance(), this.#session]
     const responses: Record<string, unknown> = {}
     if (session !== undefined) session.traffic = traffic
-    if (session !== undefined && Object.hasOwn(reports, statusReportKey))
-      recordStatus(session, reports[statusReportKey], clock.now())
+    // With an unchanged status, the entry is `true`, and only asks for the installation's position.
+    const { [statusReportKey]: status = true } = reports
+    if (session !== undefined && status !== true) recordStatus(session, status, clock.now())
     // A process that only claims an application's name must not use up that application's quotas.
     const isTrusted =
       session !== undefined || !access.permission('read', sender.name).check(sender.caller)
