@@ -35,7 +35,7 @@ export const registryMessages = defineMessages(
     'incident.massOffline':
       '{keptCount} of {healthyCount} endpoints of “{dataId}” disappeared together without unregistering. They stay listed until they return or are replaced, at most for --registry.protect-for. Check these providers and the network. If they are permanently gone, choose “Remove lost endpoints”',
     'incident.paused':
-      '“{by}” has paused the registry’s pushes, so subscribers learn of no change, and new ones get no list; choose “Resume pushes” under Services',
+      "“{by}” has paused the registry's pushes, so subscribers learn of no change, and new ones get no list; choose “Resume pushes” under Services",
     'incident.manyWithoutProvider': '{count} more services have callers but no provider',
   },
   {

@@ -108,7 +108,6 @@ export type RolloutView = ShownBy<typeof RolloutView>
 
 const instanceCounts = {
   instanceCount: v.number(),
-  /** During a rollout, only the instances that have its version. */
   appliedCount: v.number(),
   refusedCount: v.number(),
 }
@@ -159,6 +158,7 @@ export type ApplicationView = ShownBy<typeof ApplicationView>
 export const Release = v.object({
   /** The new version. After a dry run, or if nothing changed, this is the current version. */
   version: v.number(),
+  /** `appliedCount` of a new rollout counts only the instances that have its version. */
   ...instanceCounts,
   changes: v.array(Changed),
   refusals: v.array(v.string()),

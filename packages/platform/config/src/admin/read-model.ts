@@ -26,15 +26,13 @@ const maxListedRefusals = 10
 export function acknowledgementsOf(
   tracker: InstanceTracker,
   document: Document,
+  isCounted: (applied: Session) => boolean = () => true,
 ): Omit<Release, 'version' | 'changes'> {
   const sessions = tracker.sessionsOf(document.key)
   const { applied = [], refused = [] } = Object.groupBy(sessions, (one) => stateOf(document, one))
-  const { rollout } = document
-  const hasNewestVersion = ({ instance }: Session): boolean =>
-    rollout?.state !== 'running' || isInRollout(rollout, instance)
   return {
     instanceCount: sessions.length,
-    appliedCount: applied.filter(hasNewestVersion).length,
+    appliedCount: applied.filter(isCounted).length,
     refusedCount: refused.length,
     refusals: refused.slice(0, maxListedRefusals).map((one) => describeRefusal(one, one.refusal)),
   }

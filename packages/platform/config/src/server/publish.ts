@@ -5,7 +5,7 @@
  */
 import type { ApiCall } from '@settee/boot/internal'
 import { hidden, isInternalGroup, type Changed, type Release } from '../api.ts'
-import { memberIdOf, type Plan } from '../core/rollout.ts'
+import { isInRollout, memberIdOf, type Plan } from '../core/rollout.ts'
 import { versionOf, type Document, type PublishCommand } from '../core/store.ts'
 import { configError, refused } from '../errors.ts'
 import { describeRefusal, stateOf, type Session } from './instance-tracker.ts'
@@ -114,7 +114,9 @@ export async function commitVersion(
   const changes = diffContent(document, contentOf(document), command.content)
   const buildRelease = (version: number): Release => ({
     version,
-    ...acknowledgementsOf(tracker, store.get(key)),
+    ...acknowledgementsOf(tracker, store.get(key), (one) =>
+      isMeantFor(store.get(key), version, one),
+    ),
     changes,
     ...collectWarnings(components, document, changes),
   })
@@ -144,6 +146,10 @@ export async function commitVersion(
     }),
   })
   return buildRelease(version)
+}
+
+function isMeantFor(document: Document, version: number, { instance }: Session): boolean {
+  return version <= document.version || isInRollout(document.rollout, instance)
 }
 
 function describeVersion(
