@@ -7,7 +7,7 @@ import type { Incident } from '@settee/boot'
 import { commandFile } from '@settee/test-support/process'
 import type { WorkflowView } from '@settee/workflow/internal/api'
 import { openWorkflows } from '../test/support/workflow-commands.ts'
-import { defineWorkflow, orchestrate, workflowEvent } from './index.ts'
+import { createApp, defineWorkflow, orchestrate, workflowEvent, type Flow } from './index.ts'
 
 type Test = Awaited<ReturnType<typeof openWorkflows>>
 
@@ -95,3 +95,34 @@ it('a misspelt event is refused, and an event without effect can be taken back',
   await workflow('signal pay late approved --value {}')
   await assert.rejects(workflow('withdraw pay late approved'), /before a further step began/)
 })
+
+const waits: Record<string, (flow: Flow) => Promise<{ by: string } | undefined>> = {
+  'a race with a sleep': (flow) =>
+    Promise.race([flow.waitFor(approved), flow.sleep(60_000).then(() => undefined)]),
+  'a scope': (flow) => flow.within({ timeoutMs: 60_000 }, () => flow.waitFor(approved)),
+  async 'a loop'(flow) {
+    await flow.waitFor(approved)
+    return flow.waitFor(approved)
+  },
+}
+for (const [title, wait] of Object.entries(waits))
+  it(`an event is taken back from ${title}, also by a worker that replays the history`, async () => {
+    const did: string[] = []
+    const pay = defineWorkflow('pay', async (flow) => {
+      await flow.step('hold', () => did.push('hold'), { keep: true })
+      const { by } = (await wait(flow))!
+      await flow.sleep(1000)
+      return by
+    })
+    await using test = await openWorkflows(orchestrate(pay))
+    await test.workflow('start pay a')
+    if (title === 'a loop') await test.workflow('signal pay a approved --value {"by":"bob"}')
+    await test.workflow('signal pay a approved')
+    await test.workflow('withdraw pay a approved')
+    assert.deepEqual((await test.show('pay a')).awaitedEvents, ['approved'])
+    await test.app.stop()
+    await test.add(createApp({ name: 'bank' }).use(orchestrate(pay)))
+    await test.workflow('signal pay a approved --value {"by":"ada"}')
+    await test.advance(3000)
+    assert.deepEqual([(await test.show('pay a')).result?.text, did], ['"ada"', ['hold']])
+  })
