@@ -76,7 +76,7 @@ export class EarlierRuns {
   /** Returns undefined if the page has no time left, or if the search fails. */
   async #search(firing: Firing): Promise<Successor | undefined> {
     if (this.#searchedMs >= maxSearchMs) return undefined
-    const { clock } = this.#instances.monitor.scheduler
+    const { clock, peers } = this.#instances.monitor.scheduler
     const [identity, startMs] = [{ ...splitName(firing.job), id: firing.key }, clock.monotonic()]
     const latest = await callOwner(this.#instances, identity, latestRunService, identity).catch(
       () => undefined,
@@ -84,6 +84,10 @@ export class EarlierRuns {
     this.#searchedMs += clock.monotonic() - startMs
     if (latest === undefined) return undefined
     const successor = this.#judge(firing, latest)
+    // This partition does not see the retry of an id that has moved to another one.
+    const hasMoved =
+      peers !== undefined && (await peers.locate(firing.job.name, firing.key)) !== peers.index
+    if (successor === 'none' && hasMoved) return successor
     const untilMs = successor === 'none' ? clock.monotonic() + maxAgeMs : Infinity
     remember(this.#cache, maxCachedCount, firing.id, { successor, untilMs })
     return successor
