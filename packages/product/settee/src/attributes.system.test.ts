@@ -99,8 +99,9 @@ it('the error code finds failed, retrying and stuck work, also for a bulk action
   const found = await Promise.all(codes.map((errorCode) => test.find({ errorCode })))
   assert.deepEqual(found, ['fail', 'retry,other', 'bug', ''])
   const bulk = 'workflow bulk cancel order --only open --error-code BANK_SLOW --attributes'
-  for (const filter of ['=', '={}', '=customer', '=a=1,a=2', '=a=1 --attributes=customer=ada'])
+  for (const filter of ['=', '={}', '=a,b=1', '=a=1,a=2', '=a=1 --attributes=customer=ada'])
     await assert.rejects(test.ask(bulk + filter), /attribute/, filter)
+  assert.deepEqual((await test.ask<BulkResult>(`${bulk} customer`)).items, [])
   const { items } = await test.ask<BulkResult>(`${bulk} customer=ada`)
   assert.deepEqual(
     items.map(({ id }) => id),
