@@ -38,7 +38,7 @@ const sourcePatterns = [
   'packages/transactions/tx/src/admin/{manual-steps,repair-choices,report-time}.ts',
   'packages/work/durable/src/{core/step-key,protocol/full-name,text}.ts',
   'packages/work/mq/src/{admin/*-api,half-api,protocol/topic-name}.ts',
-  'packages/work/scheduler/src/statuses.ts',
+  'packages/work/scheduler/src/{admin/views-api,statuses}.ts',
   'packages/work/workflow/src/{bulk-outcomes,external/format,job,views-api}.ts',
 ]
 

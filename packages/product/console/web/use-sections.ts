@@ -52,6 +52,10 @@ export function useModuleMessage(): TranslateModuleMessage {
     if (key === undefined) return rephrase(t.text(message))
     // Capitalize the message, because modules write their messages in lower case for terminals.
     const inEnglish = capitalize(message)
+    // A catalog knows values that only the message has, such as the count of a bulk action.
+    const isChange = language !== 'en' && key.startsWith('change.')
+    const recognized = isChange ? t.recognize(message) : undefined
+    if (recognized !== undefined) return rephrase(recognized)
     const translatedValues = Object.entries(values).map(([name, value]) => [
       name,
       typeof value === 'string'

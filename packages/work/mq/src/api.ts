@@ -1,250 +1,25 @@
 /** The admin API of the queue, used by the console and the command line. */
 import {
-  forOperators,
   Applied,
   countUpTo,
   requestFields,
+  withPreconditions,
   type ShownBy,
 } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
+import { maxCount } from './admin/bulk-api.ts'
 import { leftoverMethods } from './admin/leftover-api.ts'
 import { pauseMethods } from './admin/pause-api.ts'
+import { DeadLetter, GroupView, MessageDetail, MessageList, Move } from './admin/views-api.ts'
+import { Quarantined, ReplicaView, storeName, StoreView } from './admin/views-api.ts'
+import { TopicDetail, TopicView } from './admin/views-api.ts'
 import { halfMethods } from './half-api.ts'
 import { toStoredTopic } from './protocol/topic-name.ts'
 
+export * from './admin/views-api.ts'
+
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
-const strings = v.array(string)
-
-const storeName = v.picklist(['folder', 'database'])
-export type StoreName = v.InferOutput<typeof storeName>
-
-/** Where the messages are. */
-export const StoreView = v.object({
-  store: v.picklist([...storeName.options, 'memory']),
-  /** The leader's folder, or the database without user and password. */
-  place: string,
-  move: v.nullable(
-    v.object({ to: storeName, copiedCount: number, fileCount: number, isHalted: boolean }),
-  ),
-  /** Why this leader's last move has stopped; otherwise empty. */
-  problem: string,
-})
-export type StoreView = ShownBy<typeof StoreView>
-
-/** The status of one consumer group in one topic. */
-export const GroupView = v.object({
-  topic: string,
-  group: string,
-  /**
-   * The number of unfinished messages, excluding dead letters. Messages whose tags the group does
-   * not receive are counted until the cursor has moved past them.
-   */
-  lag: number,
-  /** Age of the oldest unfinished message. */
-  lagMs: number,
-  deadCount: number,
-  leasedCount: number,
-  retryingCount: number,
-  /**
-   * The number of messages that are waiting only for a free consumer. `readyMs` is the age of the
-   * oldest of these messages.
-   */
-  readyCount: number,
-  readyMs: number,
-  acknowledgedTotal: number,
-  /** Present if an operator has paused the group, or closed the topic to consumers. */
-  pausedBy: v.optional(v.picklist(['group', 'topic'])),
-  consumerCount: number,
-  /** The first 20 consumers. */
-  consumers: strings,
-  /** The first five messages that have failed and are still being retried. */
-  failures: v.array(v.object({ offset: number, attempt: number, reason: forOperators(string) })),
-  tags: strings,
-  /**
-   * The group's SQL92 filter, which replaces `tags`. During a deployment there may be several, and a
-   * message must match one of them.
-   */
-  filters: v.optional(strings),
-  maxAttempts: number,
-  minBackoffMs: number,
-  maxBackoffMs: number,
-  /**
-   * For an HTTP target, only the origin is shown, because the path and query may contain secrets.
-   */
-  target: string,
-})
-export type GroupView = ShownBy<typeof GroupView>
-
-/**
- * Returns the applications that have a listed consumer in the group. Settee's consumers are named
- * `APPLICATION@HOST/ID`, with the first 64 characters of the application's name.
- */
-export function applicationsOfGroup({ consumers }: Pick<GroupView, 'consumers'>): string[] {
-  return consumers.flatMap((name) => /^(.+)@[^@]*\/[\da-f]{8}$/s.exec(name)?.[1] ?? [])
-}
-
-/** Whether the application consumes in the group, or the group has the application's name. */
-export function isGroupOf(application: string, view: GroupView): boolean {
-  return view.group === application || applicationsOfGroup(view).includes(application.slice(0, 64))
-}
-
-export const TopicView = v.object({
-  topic: string,
-  /** The number of messages ever published, which is also the next offset. */
-  messageTotal: number,
-  /** The queues that remoting clients see. Servers before 0.4.0 omit it, and have 8. */
-  queueCount: v.optional(number),
-  /** Present if an operator has restricted the topic's `perm`. */
-  closedTo: v.optional(v.picklist(['producers', 'consumers', 'both'])),
-  groupCount: number,
-  delayedCount: number,
-  halfCount: number,
-  backlogBytes: number,
-  lastAt: v.nullable(number),
-})
-export type TopicView = ShownBy<typeof TopicView>
-
-export const TopicDetail = v.object({
-  ...TopicView.entries,
-  version: number,
-  /** Why the topic rejects new messages; empty if it accepts them. */
-  shortage: string,
-  groups: v.array(GroupView),
-  /** The oldest 100 half messages. */
-  halves: v.array(v.object({ id: string, at: number })),
-})
-export type TopicDetail = ShownBy<typeof TopicDetail>
-
-export const MessageView = v.object({
-  topic: string,
-  state: v.picklist(['stored', 'delayed', 'half']),
-  /** null unless the state is `stored`. */
-  offset: v.nullable(number),
-  /** When the message was published to its topic; for a delayed message, when it is due. */
-  at: number,
-  id: string,
-  tag: string,
-  keys: strings,
-  orderKey: string,
-  xid: string,
-  traceId: string,
-  producer: string,
-  /** The send time by the producer's clock. */
-  bornAt: number,
-  originTopic: string,
-  properties: v.array(v.object({ name: string, value: string })),
-  /** The stored size of the body. */
-  sizeBytes: number,
-  isGzip: boolean,
-  /**
-   * The decompressed body. `encoding` is `text` for UTF-8 without control characters other than
-   * tabs and line breaks.
-   */
-  body: string,
-  encoding: v.picklist(['text', 'hex']),
-  isCut: boolean,
-  /** Why the message cannot be read. If this is not empty, most other fields are empty. */
-  problem: string,
-})
-export type MessageView = ShownBy<typeof MessageView>
-
-/**
- * `skipped` includes messages from before the group subscribed. `forgotten` means that the message is
- * finished, but the history no longer shows how.
- */
-// prettier-ignore
-const deliveryStatus = v.picklist([
-  'ready', 'blocked', 'leased', 'retrying', 'dead',
-  'acknowledged', 'discarded', 'forwarded', 'filtered', 'skipped', 'forgotten',
-])
-
-/** The delivery status and history of a message in one group. */
-export const GroupDelivery = v.object({
-  group: string,
-  status: deliveryStatus,
-  /**
-   * `attempt`, `reason` and `leftMs` are set only while the message is unfinished or a dead letter.
-   */
-  attempt: number,
-  reason: string,
-  /** The remaining time of the lease or the retry delay. */
-  leftMs: number,
-  /** The last 100 steps. `note` is the consumer, or the reason of a failure. */
-  steps: v.array(v.object({ at: number, kind: string, note: string })),
-  mayLackSteps: boolean,
-})
-export type GroupDelivery = ShownBy<typeof GroupDelivery>
-
-/** A message with its delivery status in the first 100 of its `groupCount` groups. */
-export const MessageDetail = v.object({
-  ...MessageView.entries,
-  groupCount: number,
-  groups: v.array(GroupDelivery),
-})
-export type MessageDetail = ShownBy<typeof MessageDetail>
-
-export const MessageList = v.object({
-  /** Changes when the topic is removed and created again. */
-  topicId: number,
-  /** The offset at which to continue; `end` is the offset after the newest message. */
-  next: number,
-  end: number,
-  /** The number of messages between the requested offset and `next` that retention has removed. */
-  goneCount: number,
-  items: v.array(MessageView),
-})
-export type MessageList = ShownBy<typeof MessageList>
-
-export const DeadLetter = v.object({ ...MessageView.entries, attempt: number, reason: string })
-export type DeadLetter = ShownBy<typeof DeadLetter>
-
-/**
- * A group's new offset, and an upper bound on the number of affected messages (messages are counted
- * regardless of their tags).
- */
-export const Move = v.object({ offset: number, count: number })
-export type Move = ShownBy<typeof Move>
-
-/**
- * The replica on one cluster node. A write is confirmed once it is stored on all `complete`
- * (in-sync) replicas.
- */
-export const ReplicaView = v.object({
-  node: string,
-  state: v.picklist(['complete', 'copying', 'behind', 'away']),
-  /** Why the replica is behind. */
-  problem: string,
-})
-export type ReplicaView = ShownBy<typeof ReplicaView>
-
-/** A damaged file. If no record was lost, the file was restored from its checksums. */
-export const DamagedFile = v.object({ file: string, ranges: string, lostRecordCount: number })
-export type DamagedFile = ShownBy<typeof DamagedFile>
-
-export const LostMessage = v.object({
-  topic: string,
-  state: v.picklist(['stored', 'delayed', 'half']),
-  offset: v.nullable(number),
-  /** When the message was published or was due; 0 if this time was also lost. */
-  at: number,
-  /** `id` and `keys` are read from the damaged bytes, so they may be wrong or empty. */
-  id: string,
-  keys: strings,
-  /** The groups that had not finished the message. */
-  groups: strings,
-})
-export type LostMessage = ShownBy<typeof LostMessage>
-
-export const Quarantined = v.object({
-  files: v.array(DamagedFile),
-  /** The first 500 of the `lostCount` messages. */
-  lost: v.array(LostMessage),
-  lostCount: number,
-  /** The directory with the damaged bytes and the full list; empty if nothing was changed. */
-  keptIn: string,
-})
-export type Quarantined = ShownBy<typeof Quarantined>
 
 const { text, whole, flag, dryRun, ifVersion } = requestFields
 /** Accepts an array, or a comma-separated string as given on the command line. */
@@ -281,6 +56,14 @@ const offsets = v.optional(
     'Only the dead letters at these offsets, such as 7,12.',
   ),
 )
+const deadFields = {
+  ...groupFields,
+  offsets,
+  diedBy: v.optional(
+    v.pipe(number, v.description('The "diedBy" of a list of dead letters; leaves out later ones.')),
+  ),
+  maxCount,
+}
 const countResponse = v.object({ count: number })
 
 /** The options of a subscription. Omitted options keep their values. */
@@ -310,7 +93,7 @@ const groups = v.lazy((input) =>
   typeof input === 'string' ? v.pipe(string, v.parseJson(), termsByGroup) : termsByGroup,
 )
 
-export const mqApi = defineContract('settee.Mq', {
+const contract = defineContract('settee.Mq', {
   topics: method({
     http: 'GET /topics',
     summary: 'List all topics.',
@@ -349,6 +132,7 @@ export const mqApi = defineContract('settee.Mq', {
       ...topicFields,
       id: text('Id of the message, or @OFFSET.'),
       bodyBytes: bodyBytes(65_536),
+      skip: v.optional(whole('Number of groups to skip, for a later page.'), 0),
     }),
     response: MessageDetail,
   }),
@@ -397,20 +181,26 @@ export const mqApi = defineContract('settee.Mq', {
       limit,
       bodyBytes: bodyBytes(200),
     }),
-    response: v.object({ count: number, items: v.array(DeadLetter) }),
+    response: v.object({
+      count: number,
+      items: v.array(DeadLetter),
+      /** The offset at which the next page starts; absent on the last page. */
+      next: v.optional(number),
+      /** When the newest dead letter became one, by the queue's own clock. */
+      diedBy: v.optional(number),
+    }),
   }),
   revive: method({
     http: 'POST /topics/:topic/groups/:group/revive',
     summary: 'Redeliver dead letters to their group, with the attempt count reset.',
-    request: v.strictObject({ ...groupFields, offsets }),
+    request: v.strictObject(deadFields),
     response: countResponse,
   }),
   discard: method({
     http: 'POST /topics/:topic/groups/:group/discard',
     summary: 'Discard dead letters.',
     request: v.object({
-      ...groupFields,
-      offsets,
+      ...deadFields,
       all: flag('Discard all dead letters of the group.'),
     }),
     response: countResponse,
@@ -498,4 +288,47 @@ export const mqApi = defineContract('settee.Mq', {
     response: Quarantined,
   }),
   ...halfMethods,
+})
+
+const topicOf = (action: { readonly topic: string }): { topic: string } => ({ topic: action.topic })
+
+function findGroup(detail: TopicDetail, name: string): GroupView | undefined {
+  return detail.groups.find(({ group }) => group === name)
+}
+
+function selectTerms(view: GroupView | undefined): unknown {
+  if (view === undefined) return undefined
+  const { tags, filters = [], maxAttempts, minBackoffMs, maxBackoffMs, target } = view
+  return [tags, filters, maxAttempts, minBackoffMs, maxBackoffMs, target, view.onDeadLetter ?? '']
+}
+
+export const mqApi = withPreconditions(contract, {
+  subscribe: {
+    read: 'topic',
+    request: topicOf,
+    select: (detail, { group }) => selectTerms(findGroup(detail, group)),
+  },
+  declare: {
+    read: 'topic',
+    request: topicOf,
+    select: (detail, { values }) =>
+      Object.keys(values.groups).map((group) => selectTerms(findGroup(detail, group)) ?? null),
+  },
+  unsubscribe: {
+    read: 'topic',
+    request: topicOf,
+    select(detail, { group }) {
+      const view = findGroup(detail, group)
+      return view && { deadCount: view.deadCount, hasLag: view.lag > 0 }
+    },
+  },
+  remove: { read: 'topic', request: topicOf, select: ({ messageTotal }) => messageTotal },
+  setQueues: { read: 'topic', request: topicOf, select: (detail) => detail.queueCount ?? 8 },
+  open: { read: 'topic', request: topicOf, select: (detail) => detail.closedTo ?? '' },
+  resume: {
+    read: 'lag',
+    select: (views, { group }) =>
+      views.some((one) => one.group === group && one.pausedBy === 'group'),
+  },
+  move: { read: 'store', select: ({ store, move }) => [store, move?.to ?? ''] },
 })

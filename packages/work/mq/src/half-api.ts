@@ -2,6 +2,7 @@
 import { countUpTo, requestFields } from '@settee/boot/internal/api'
 import { method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
+import { maxCount, skip } from './admin/bulk-api.ts'
 import { toStoredTopic } from './protocol/topic-name.ts'
 
 const { text, flag, dryRun } = requestFields
@@ -22,6 +23,7 @@ export const halfMethods = {
       before: v.optional(before),
       keys: flag('Read the messages, and show their keys.'),
       limit: countUpTo(50_000, 20),
+      skip,
     }),
     response: v.object({
       count: number,
@@ -46,7 +48,8 @@ export const halfMethods = {
   endHalves: method({
     http: 'POST /topics/:topic/end-halves',
     summary: 'Commit or roll back all half messages sent before a time.',
-    request: v.object({ topic, outcome, before, group, dryRun }),
-    response: v.object({ count: number }),
+    request: v.object({ topic, outcome, before, group, maxCount, dryRun }),
+    /** `sample` has the ids of the oldest five, for a dry run. */
+    response: v.object({ count: number, sample: v.optional(v.array(string)) }),
   }),
 }

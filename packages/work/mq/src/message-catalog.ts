@@ -6,6 +6,10 @@ export const mqMessages = defineMessageCatalog({
     text: 'topic "{name}" does not exist',
     former: ['there is no topic {name}'],
   },
+  'mq.moreThanShown': {
+    text: 'nothing was changed, because {count} would be affected, not {maxCount}; check them again',
+  },
+  'mq.noLongerDead': { text: 'none of these messages is a dead letter any more' },
   'mq.groupNotFound': { text: 'topic "{topic}" has no group "{group}"' },
   'mq.messageNotFound': {
     text: 'topic "{name}" has no message {id}; it may have been removed',

@@ -1,12 +1,20 @@
 /** The embedded queue as a module of the control plane. */
 import { defineModule, lazyHandlers } from '@settee/boot/internal'
-import type { AppContext, DurableReads, Module, ModuleInstance } from '@settee/boot/internal'
+import type {
+  AppContext,
+  DurableReads,
+  Incident,
+  Module,
+  ModuleInstance,
+  OutcomeSource,
+} from '@settee/boot/internal'
 import { assert } from '@settee/kit/internal'
 import type { Secret, Timer } from '@settee/kit/internal'
 import { findLocalConfirms } from '@settee/tx/internal/module'
 import { mqApi } from './api.ts'
 import { measureQueue, metrics } from './metrics.ts'
 import { showTarget, QueueMonitor } from './admin/queue-monitor.ts'
+import { toWrittenTopic, withWrittenTopics } from './protocol/topic-name.ts'
 import type { Broker } from './server/broker.ts'
 import { storeCarriedMessage } from './server/carried-messages.ts'
 import { tickMs } from './server/dispatch-loop.ts'
@@ -168,7 +176,7 @@ function createPeriodicTasks(
 function createAdminApi(
   storage: QueueStorage,
   monitor: QueueMonitor,
-): ModuleInstance<typeof mqApi.methods> & DurableReads {
+): ModuleInstance<typeof mqApi.methods> & DurableReads & Pick<OutcomeSource, 'findOutcome'> {
   const { broker } = storage
   const create = async () => ({
     ...(await import('./admin/store-handlers.ts')).createStoreHandlers(storage),
@@ -182,10 +190,22 @@ function createAdminApi(
   return {
     ...lazyHandlers(mqApi, 'SETTEE_MQ_NOT_FOUND', create),
     whenDurable: () => (broker.store.hasLingeringRecords ? broker.store.durable() : undefined),
-    incidents: () => [...storage.incidents(), ...monitor.incidents()],
-    recordOf({ body: _body, values: _values, dryRun, target, ...rest }) {
+    incidents: () => [...storage.incidents(), ...monitor.incidents()].map(withWrittenNames),
+    findOutcome: async (_change, details) =>
+      (await import('./admin/store-handlers.ts')).findMoveOutcome(storage, details),
+    recordOf({ body: _body, values: _values, diedBy: _diedBy, dryRun, target, topic, ...fields }) {
       if (dryRun === true) return null
+      const rest = typeof topic === 'string' ? { topic: toWrittenTopic(topic), ...fields } : fields
       return typeof target === 'string' ? { ...rest, target: showTarget(target) } : rest
     },
   }
+}
+
+function withWrittenNames<One extends Pick<Incident, 'message' | 'values'>>(incident: One): One {
+  const values = Object.entries(incident.values).map(([name, value]) => {
+    if (typeof value !== 'string') return [name, value]
+    return [name, name === 'topic' ? toWrittenTopic(value) : withWrittenTopics(value)]
+  })
+  const message = withWrittenTopics(incident.message)
+  return { ...incident, message, values: Object.fromEntries(values) }
 }

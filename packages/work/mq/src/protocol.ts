@@ -8,9 +8,16 @@ export { badOption, mqError, type MqErrorCode } from './errors.ts'
 export { mqMessages } from './message-catalog.ts'
 export { decompress } from './protocol/compression.ts'
 export { ack, defaultBackoff, defaultMaxAttempts, maxLeaseOrDelayMs } from './protocol/engine.ts'
-export { maxReasonLength, maxReceiveCount, release } from './protocol/engine.ts'
+export { cutReason, maxReceiveCount, release } from './protocol/engine.ts'
 export type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from './protocol/engine.ts'
 export { maxListBytes } from './protocol/lenient-message.ts'
-export { checkEnvelope, checkHead, checkSize, checkText } from './protocol/message.ts'
+export {
+  blankEnvelope,
+  checkEnvelope,
+  checkHead,
+  checkSize,
+  checkText,
+} from './protocol/message.ts'
 export { deadLetterTopicOf, isValid, latestTime, maxBodyBytes } from './protocol/message.ts'
 export type { Envelope, Property } from './protocol/message.ts'
+export { toStoredTopic } from './protocol/topic-name.ts'

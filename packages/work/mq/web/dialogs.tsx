@@ -1,43 +1,75 @@
 /**
  * Dialogs that change a group. Each shows how many messages are affected before the change is made.
  */
-import { change, Choice, ReasonDialog, useMessages } from '@settee/console/internal/web'
+import { change, Choice, ReasonDialog, Sample, useMessages } from '@settee/console/internal/web'
 import { useEffect, useState, type ReactNode } from 'react'
-import type { GroupView, Move } from '../src/api.ts'
+import type { DeadLetter, GroupView, Move } from '../src/api.ts'
 import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { mq } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { TimeField } from './components.tsx'
 
-export function DeadDialogs(props: {
+/** The dead letters that a dialog acts on. */
+export interface DeadSelection {
+  /** Absent for all dead letters that there were at `diedBy`. */
+  readonly offsets?: readonly number[]
+  readonly diedBy?: number | undefined
+  readonly count: number
+  /** The oldest of them, for the sample. */
+  readonly items: readonly DeadLetter[]
+}
+
+interface DeadProps {
   readonly topic: string
   readonly group: string
-  /** The selected offsets, or the total count to select all. */
-  readonly which: readonly number[] | number
-  readonly onDone?: () => void
-}): ReactNode {
-  const { t } = useMessages(pageMessages)
-  const { topic, group, which, onDone = () => {} } = props
-  const isAll = typeof which === 'number'
-  const count = isAll ? which : which.length
+  readonly selection: DeadSelection
+}
+
+export function DeadDialogs(props: DeadProps): ReactNode {
   return (['revive', 'discard'] as const).map((method) => (
+    <DeadDialog key={method} method={method} {...props} />
+  ))
+}
+
+/** While it is open, its selection can shrink but never grow, and never becomes "all". */
+function DeadDialog(props: DeadProps & { readonly method: 'revive' | 'discard' }): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const { topic, group, method, selection } = props
+  const [opened, setOpened] = useState<DeadSelection>()
+  const { diedBy, ...shown } = opened ?? selection
+  const offsets = shown.offsets?.filter((one) => selection.offsets?.includes(one))
+  const count = offsets?.length ?? shown.count
+  const items = shown.items.filter(({ offset }) => offsets?.includes(offset!) ?? true)
+  const labelOf = (one: readonly number[] | undefined): string =>
+    one === undefined ? t(`${method}All`) : t(method, { count: one.length })
+  return (
     <ReasonDialog
-      key={method}
       api={mq}
       method={method}
       request={{
         topic,
         group,
-        ...(isAll ? method === 'discard' && { all: true } : { offsets: which }),
+        diedBy,
+        ...(offsets
+          ? { offsets }
+          : { maxCount: count, ...(method === 'discard' && { all: true }) }),
       }}
-      action={t(isAll ? `${method}All` : method, { count })}
-      subject={`${toWrittenTopic(topic)} → ${group}`}
+      action={labelOf(selection.offsets)}
+      confirmation={labelOf(offsets)}
+      title={`${labelOf(offsets)} · ${toWrittenTopic(topic)} → ${group}`}
       isPrimary={method === 'revive'}
-      onDone={onDone}
+      isReady={count > 0}
+      onOpen={() => setOpened(selection)}
     >
-      <p>{t(`${method}Hint`, { count, group })}</p>
+      <p>{count === 0 ? t('noneDead') : t(`${method}Hint`, { count, group })}</p>
+      <Sample
+        count={count}
+        lines={items.map(({ offset, keys, reason }) =>
+          [`@${offset}`, keys.join(', '), t.text(reason)].filter(Boolean).join(' · '),
+        )}
+      />
     </ReasonDialog>
-  ))
+  )
 }
 
 interface MoveProps {

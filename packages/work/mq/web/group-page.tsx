@@ -15,12 +15,12 @@ import {
   ReasonDialog,
   RecordTable,
   useAnswer,
+  usePages,
   useTitle,
   useMessages,
 } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
-import { Button } from 'antd'
-import { useState, type ReactNode } from 'react'
+import type { ReactNode } from 'react'
 import { applicationsOfGroup, type DeadLetter, type GroupView } from '../src/api.ts'
 import { showTag } from '../src/labels.ts'
 import { toWrittenTopic } from '../src/protocol/topic-name.ts'
@@ -31,9 +31,9 @@ import { pageMessages } from './page-messages.ts'
 import { useMessageColumns } from './components.tsx'
 import { GroupLabel } from './queue-card.tsx'
 import { Pauses } from './pauses.tsx'
+import { useSelection } from './selection.tsx'
 
-/** The maximum number of items that the API returns in one response. */
-const maxShownCount = 500
+const pageLength = 50
 
 interface GroupProps {
   readonly view: GroupView
@@ -50,7 +50,8 @@ export function GroupPage({ fields: { topic = '', group = '' } }: PageProps): Re
       <Found query={useAnswer(mq, 'topic', { topic })}>
         {(detail) => {
           const view = detail.groups.find((one) => one.group === group)
-          if (view === undefined) return <EmptyState title={t('noGroup', { topic, group })} />
+          if (view === undefined)
+            return <EmptyState title={t('noGroup', { topic: toWrittenTopic(topic), group })} />
           return (
             <>
               <Head view={view} />
@@ -93,32 +94,20 @@ function Head({ view }: GroupProps): ReactNode {
   )
 }
 
-function DeadLetters({ view: { topic, group, deadCount } }: GroupProps): ReactNode {
+function DeadLetters({ view: { topic, group } }: GroupProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const [limit, setLimit] = useState(20)
-  const [selectedOffsets, setSelectedOffsets] = useState<readonly number[]>([])
-  const query = useAnswer(mq, 'dead', { topic, group, limit, bodyBytes: 0 }, true)
-  const shownCount = query.data?.items.length ?? deadCount
+  const { cursor = 0, pager } = usePages<number>()
+  const request = { topic, group, from: `@${cursor}`, limit: pageLength, bodyBytes: 0 }
+  const query = useAnswer(mq, 'dead', request, true)
+  const { items = [], count = 0, diedBy, next } = query.data ?? {}
+  const { selected, column } = useSelection(items, ({ offset }) => `@${offset}`)
+  const offsets = selected.map(({ offset }) => offset!)
+  const selection =
+    selected.length === 0
+      ? { count, diedBy, items }
+      : { count: offsets.length, diedBy, items: selected, offsets }
   const columns: readonly Column<DeadLetter>[] = [
-    {
-      key: 'chosen',
-      title: t('choose'),
-      isObvious: true,
-      render: ({ offset }) => (
-        <input
-          type="checkbox"
-          aria-label={`@${offset}`}
-          checked={selectedOffsets.includes(offset!)}
-          onChange={({ target }) =>
-            setSelectedOffsets(
-              target.checked
-                ? [...selectedOffsets, offset!]
-                : selectedOffsets.filter((one) => one !== offset),
-            )
-          }
-        />
-      ),
-    },
+    column,
     ...useMessageColumns(''),
     { key: 'attempts', title: t('attempts'), render: ({ attempt }) => attempt },
     {
@@ -133,27 +122,15 @@ function DeadLetters({ view: { topic, group, deadCount } }: GroupProps): ReactNo
       <div className="head-row">
         <h2>{t('deadCount')}</h2>
         <div className="head-row head-row-end">
-          <DeadDialogs
-            topic={topic}
-            group={group}
-            which={selectedOffsets.length === 0 ? deadCount : selectedOffsets}
-            onDone={() => setSelectedOffsets([])}
-          />
+          {query.data && <DeadDialogs topic={topic} group={group} selection={selection} />}
         </div>
       </div>
       <Loaded query={query}>
-        {({ items }) => (
+        {() => (
           <RecordTable label={t('deadCount')} columns={columns} rows={items} rowKey={messageLink} />
         )}
       </Loaded>
-      {shownCount >= deadCount ? null : (
-        <div className="pager">
-          <span className="quiet">{t('oldestOf', { shown: shownCount, count: deadCount })}</span>
-          {shownCount < limit || limit >= maxShownCount ? null : (
-            <Button onClick={() => setLimit(5 * limit)}>{t('showMore')}</Button>
-          )}
-        </div>
-      )}
+      {pager(next)}
     </section>
   )
 }

@@ -15,6 +15,7 @@ import {
   ReasonDialog,
   Timeline,
   useAnswer,
+  usePages,
   useServerNow,
   useTitle,
 } from '@settee/console/internal/web'
@@ -53,13 +54,14 @@ const tones: Readonly<Record<string, Tone>> = {
 }
 
 export function MessagePage({ fields: { topic = '', id = '' } }: PageProps): ReactNode {
+  const { cursor: skip = 0, pager } = usePages<number>(`${topic} ${id}`)
   useTitle(`${toWrittenTopic(topic)} ${id}`)
   return (
     <>
       <BackLink to={topicLink({ topic })}>
         <span className="mq-name">{toWrittenTopic(topic)}</span>
       </BackLink>
-      <Found query={useAnswer(mq, 'message', { topic, id })}>
+      <Found query={useAnswer(mq, 'message', { topic, id, skip })}>
         {(detail) => (
           <>
             <Head detail={detail} />
@@ -69,6 +71,7 @@ export function MessagePage({ fields: { topic = '', id = '' } }: PageProps): Rea
                   <DeliveryPanel key={delivery.group} detail={detail} delivery={delivery} />
                 ))}
                 <MissingGroupsNote detail={detail} />
+                {pager(findNextSkip(detail, skip))}
               </div>
               <Content detail={detail} />
             </div>
@@ -77,6 +80,11 @@ export function MessagePage({ fields: { topic = '', id = '' } }: PageProps): Rea
       </Found>
     </>
   )
+}
+
+function findNextSkip({ groups, groupCount }: MessageDetail, skip: number): number | undefined {
+  const end = skip + groups.length
+  return groups.length > 0 && end < groupCount ? end : undefined
 }
 
 function Head({ detail }: DetailProps): ReactNode {
@@ -147,7 +155,11 @@ function DeliveryPanel({
         <Label tone={tones[status] ?? 'calm'}>{t(`is.${status}`)}</Label>
         {status === 'dead' ? (
           <div className="head-row head-row-end">
-            <DeadDialogs topic={topic} group={group} which={[detail.offset!]} />
+            <DeadDialogs
+              topic={topic}
+              group={group}
+              selection={{ offsets: [detail.offset!], count: 1, items: [] }}
+            />
           </div>
         ) : null}
         {hint === '' ? null : <span className="quiet">{hint}</span>}
@@ -159,17 +171,14 @@ function DeliveryPanel({
   )
 }
 
-/** Explains why some or all groups are not shown. */
+/** Explains why no group is shown. */
 function MissingGroupsNote({ detail }: DetailProps): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const duration = format.countdown(detail.at - useServerNow())
-  const { topic, id, state, groupCount, groups } = detail
+  const { topic, id, state, groupCount } = detail
   if (state === 'delayed') return <p className="panel">{t('why.delayed', { duration })}</p>
-  if (state === 'stored') {
-    if (groupCount === 0) return <p className="panel quiet">{t('noGroups')}</p>
-    const count = groupCount - groups.length
-    return count === 0 ? null : <p className="quiet">{t('moreGroups', { count })}</p>
-  }
+  if (state === 'stored')
+    return groupCount === 0 ? <p className="panel quiet">{t('noGroups')}</p> : null
   return (
     <div className="panel stack">
       <p>{t('why.half')}</p>
@@ -184,7 +193,7 @@ function MissingGroupsNote({ detail }: DetailProps): ReactNode {
             subject={id}
             onDone={() => follow(topicLink(detail))}
           >
-            <p>{t(`${outcome}Hint`)}</p>
+            <p>{t(`${outcome}Hint`, { count: 1 })}</p>
           </ReasonDialog>
         ))}
       </div>

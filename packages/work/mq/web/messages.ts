@@ -1,5 +1,6 @@
 /** The queue's incidents, changes and timelines. The texts of its pages are in `page-messages.ts`. */
 import { defineMessages, translateCatalog } from '@settee/console/internal/messages'
+import { defineMessageCatalog } from '@settee/kit/internal/messages'
 import { mqMessages } from '../src/message-catalog.ts'
 import { cardTexts } from './card-texts.ts'
 
@@ -21,24 +22,41 @@ const unitsInChinese = {
   'unit.rocketmq clients': '个 gRPC 客户端',
 }
 
+/** The changes whose message has a count. `{noun}` is a singular or a plural. */
+const bulkChanges = translateCatalog(
+  defineMessageCatalog({
+    revive: { text: 'redrove {count} dead {noun} of topic "{topic}" to group "{group}"' },
+    discard: { text: 'discarded {count} dead {noun} of topic "{topic}" for group "{group}"' },
+    commit: { text: 'committed {count} transactional {noun} of topic "{topic}"' },
+    rollback: { text: 'rolled back {count} transactional {noun} of topic "{topic}"' },
+  }),
+  {
+    revive: '向 {group} 重新投递了 {topic} 的 {count} 条死信',
+    discard: '丢弃了 {group} 在 {topic} 的 {count} 条死信',
+    commit: '提交了 {topic} 的 {count} 条未提交消息',
+    rollback: '回滚了 {topic} 的 {count} 条未提交消息',
+  },
+)
+
 export const queueMessages = defineMessages(
   cardTexts.en,
   cardTexts.zh,
   {
     ...unitsInChinese,
     'incident.dead':
-      "{group} 有 {count} 条来自 {topic} 的死信（主要原因：{reason}）；请排除原因后执行 settee mq redrive '{topic}' '{group}'",
+      '{group} 有 {count} 条来自 {topic} 的死信（主要原因：{reason}）；请排除原因后在消费组页面点击“全部重新投递”',
     'incident.held':
       '{group} 的死信阻塞了 {topic} 中同一顺序键的 {count} 条后续消息；请重新投递或丢弃这些死信',
     'incident.passedOver':
-      "{group} 的标签或过滤条件已扩大，此前最多跳过了 {topic} 中 {count} 条现在符合条件的消息；如需处理，请执行 settee mq replay '{topic}' '{group}' @{offset}（已处理的消息也会再次投递），然后执行 settee mq dismiss",
+      "{group} 的标签或过滤条件已扩大，此前最多跳过了 {topic} 中 {count} 条现在符合条件的消息；如需处理，请执行 settee mq replay '{topic}' '{group}' @{offset}（已处理的消息也会再次投递），然后在“消息”页面关闭报告",
     'incident.mistake':
       '{group} 的处理函数有错误，{topic} 的消息 @{offset} 在等待（{reason}）；请部署修正后的处理函数，队列会自动重试',
     'incident.jammed':
       '{group} 收不到 {topic} 的新消息：已有 {count} 条失败或被其阻塞；请排除原因，并重新投递或丢弃死信',
     'incident.unserved':
       '{group} 没有消费者，{topic} 的 {count} 条消息在等待；请启动消费者，如已弃用则取消订阅',
-    'incident.closed': '运维人员已禁止向 {topic} 发送；请执行 {command} 开放，如已弃用则删除该主题',
+    'incident.closed':
+      '运维人员已禁止向 {topic} 发送；请在主题页面点击“开放主题”，如已弃用则删除该主题',
     'incident.paused': '{group} 收不到 {topic} 的 {count} 条消息：{remedy}',
     'incident.renamed':
       "新消费组 {group} 正在等待：它会再次处理 {former} 所处理的 {topic} 消息。若应用只是改名，请把 consume() 的 group 设为 {former}；若是新的消费者，请把 group 设为 {group}，或执行 settee mq subscribe '{topic}' '{group}'",
@@ -51,30 +69,30 @@ export const queueMessages = defineMessages(
     'incident.targetHangs':
       '消费组 {group} 的目标 {target} 未及时响应，{topic} 的消息都在等待；请检查该服务，队列会自动重试',
     'incident.undecided':
-      '{topic} 的 {count} 条事务消息尚未被生产者提交或回滚；请启动生产者，或用 settee mq halves 列出后以 settee mq end-half 或 end-halves 处理',
+      '{topic} 的 {count} 条事务消息尚未被生产者提交或回滚；请启动生产者，或在主题页面勾选后提交或回滚',
     'incident.full': '队列已拒收消息：“{shortage}”',
     'incident.topicFull':
       '{topic} 已拒收消息：堆积已达到它在 --mq.retention-size 或磁盘中的份额；{remedy}',
     'incident.topicNearlyFull': '{topic} 的堆积接近上限，即将拒收消息；{remedy}',
     'incident.diskNearlyFull': '堆积即将占满磁盘，{topic} 占用最多；{remedy}',
     'incident.released':
-      '{topic} 的闲置消费组 {group} 已被释放，{count} 条消息及后续消息不再为其保留；确认后请执行 settee mq dismiss',
+      '{topic} 的闲置消费组 {group} 已被释放，{count} 条消息及后续消息不再为其保留；确认后请在“消息”页面关闭报告',
     'incident.releasedFailures':
-      '{topic} 的闲置消费组 {group} 有 {count} 条重试和死信已被丢弃；确认后请执行 settee mq dismiss',
+      '{topic} 的闲置消费组 {group} 有 {count} 条重试和死信已被丢弃；确认后请在“消息”页面关闭报告',
     'incident.returned':
-      '{topic} 的消费组 {group} 在释放后恢复，最多缺少 {count} 条消息；确认后请执行 settee mq dismiss',
+      '{topic} 的消费组 {group} 在释放后恢复，最多缺少 {count} 条消息；确认后请在“消息”页面关闭报告',
     'incident.expired':
-      '{topic} 的消费组 {group} 最多有 {count} 条消息已过期；确认后请执行 settee mq dismiss',
+      '{topic} 的消费组 {group} 最多有 {count} 条消息已过期；确认后请在“消息”页面关闭报告',
     'incident.evicted':
-      '闲置的 {topic}（消费组 {group}）已被删除，含 {count} 条消息；确认后请执行 settee mq dismiss',
+      '闲置的 {topic}（消费组 {group}）已被删除，含 {count} 条消息；确认后请在“消息”页面关闭报告',
     'incident.manyFailures':
       '{group} 在 {topic} 有 {count} 条重试，达到 {limit} 条即停滞；请排除原因，或调高 --mq.max-pending',
     'incident.manyIds':
       '队列记住了最近十分钟的 {count} 个 id，达到 {limit} 个即拒收消息；请降低发送速率，或调高 --mq.max-remembered',
     'incident.givenUp':
-      '{topic} 的 {count} 条事务消息达到 --mq.max-checks 后被回滚，id 见日志；确认后请执行 settee mq dismiss',
+      '{topic} 的 {count} 条事务消息达到 --mq.max-checks 后被回滚，id 见日志；确认后请在“消息”页面关闭报告',
     'incident.deadExpired':
-      '{group} 在 {topic} 的 {count} 条死信已过期并被丢弃；确认后请执行 settee mq dismiss',
+      '{group} 在 {topic} 的 {count} 条死信已过期并被丢弃；确认后请在“消息”页面关闭报告',
     'incident.limitNear':
       '队列已有 {total} {unit}，上限为 {limit}；{owner} 占用 {owned}，将最先被拒绝；{remedy}，或调高 {setting}',
     'incident.limitReached':
@@ -125,8 +143,6 @@ export const queueMessages = defineMessages(
     'change.send': '向 {topic} 发送了消息',
     'change.replay': '让 {group} 从 {from} 回溯 {topic}',
     'change.skip': '让 {group} 跳过 {topic} 中 {to} 之前的消息',
-    'change.revive': '向 {group} 重新投递了 {topic} 的死信',
-    'change.discard': '丢弃了 {group} 在 {topic} 的死信',
     'change.subscribe': '为 {group} 订阅了 {topic}',
     'change.unsubscribe': '取消了 {group} 对 {topic} 的订阅',
     'change.declare': '声明了主题 {topic}',
@@ -141,11 +157,12 @@ export const queueMessages = defineMessages(
     'change.prune': '清理了 {family} 的闲置消费组和主题',
     'change.dismiss': '关闭了消息释放的事件',
     'change.remove': '删除了主题 {topic}',
-    'change.endHalves': '批量决议了 {topic} 的未提交消息：{outcome}',
     'change.endHalf': '决议了 {topic} 的未提交消息 {id}：{outcome}',
   },
   translateCatalog(mqMessages, {
     'mq.topicNotFound': '主题 {name} 不存在',
+    'mq.moreThanShown': '将影响 {count} 项，而不是 {maxCount} 项，因此未作更改；请重新核对',
+    'mq.noLongerDead': '这些消息都已不再是死信',
     'mq.groupNotFound': '主题 {topic} 没有消费组 {group}',
     'mq.messageNotFound': '{name} 中没有消息 {id}，或已被清理',
     'mq.messageCancelled': '{name} 的消息 {id} 已撤回或回滚',
@@ -178,4 +195,5 @@ export const queueMessages = defineMessages(
     'mq.rejectedByConsumer': '消费者已将消息转入死信队列',
     'mq.responseLost': '消息未送达消费者，可能超出了其大小限制',
   }),
+  bulkChanges,
 )

@@ -2,11 +2,12 @@
 import {
   IncidentNotices,
   ReasonDialog,
+  Sample,
   system,
   useAnswer,
   useMessages,
 } from '@settee/console/internal/web'
-import type { ReactNode } from 'react'
+import { useState, type ReactNode } from 'react'
 import { reportKinds } from '../src/labels.ts'
 import { toStoredTopic } from '../src/protocol/topic-name.ts'
 import { mq } from './api.ts'
@@ -20,7 +21,7 @@ export function Notices(props: { readonly topic?: string; readonly group?: strin
         module === 'mq' &&
         (props.topic === undefined
           ? topic === undefined || page === '/topics'
-          : topic === toStoredTopic(props.topic) && group === props.group)
+          : toStoredTopic(String(topic)) === toStoredTopic(props.topic) && group === props.group)
       }
     />
   )
@@ -28,13 +29,24 @@ export function Notices(props: { readonly topic?: string; readonly group?: strin
 
 export function DismissReports(): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { length: count } = (useAnswer(system, 'incidents').data ?? []).filter(
+  const reports = (useAnswer(system, 'incidents').data ?? []).filter(
     ({ module, kind }) => module === 'mq' && reportKinds.some((one) => one === kind),
   )
-  return count === 0 ? null : (
+  const [maxCount, setMaxCount] = useState(0)
+  return reports.length === 0 ? null : (
     <div>
-      <ReasonDialog api={mq} method="dismiss" request={{}} action={t('dismiss', { count })}>
+      <ReasonDialog
+        api={mq}
+        method="dismiss"
+        request={{ maxCount }}
+        action={t('dismiss', { count: reports.length })}
+        onOpen={() => setMaxCount(reports.length)}
+      >
         <p>{t('dismissHint')}</p>
+        <Sample
+          count={reports.length}
+          lines={reports.map(({ values }) => `${values['topic']} → ${values['group']}`)}
+        />
       </ReasonDialog>
     </div>
   )

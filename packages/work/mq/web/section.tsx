@@ -4,6 +4,7 @@ import { lateMessages, latePage, type Section } from '@settee/console/internal/w
 import { mq } from './api.ts'
 import { cardMessages, delays, QueueCard } from './queue-card.tsx'
 import { cardTexts } from './card-texts.ts'
+import { rephrase } from './rephrase.ts'
 
 export const section: Section = {
   api: mq,
@@ -28,6 +29,7 @@ export const section: Section = {
       async () => (await import('./message-page.tsx')).MessagePage,
     ),
   },
+  rephrase,
   Card: QueueCard,
   applicationPanel: {
     order: 30,

@@ -9,25 +9,21 @@ import {
   ReasonDialog,
 } from '@settee/console/internal/web'
 import { Found } from '@settee/console/internal/web'
-import {
-  RecordTable,
-  StillList,
-  useAnswer,
-  useServerNow,
-  useTitle,
-} from '@settee/console/internal/web'
+import { RecordTable, StillList, useAnswer, useTitle } from '@settee/console/internal/web'
 import { useMessages, type Column, type PageProps } from '@settee/console/internal/web'
 import { Button, Input } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { MessageView, TopicDetail } from '../src/api.ts'
 import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { messageLink, mq } from './api.ts'
+import { Halves } from './halves.tsx'
 import { Notices } from './notices.tsx'
 import { pageMessages } from './page-messages.ts'
 import { GroupTable, Preview, TimeField, useMessageColumns } from './components.tsx'
 import { Pauses } from './pauses.tsx'
 
 const pageLength = 20
+const noFields = { body: '', keys: '', tag: '' }
 
 export function TopicPage({ fields: { topic = '', from = '' } }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
@@ -94,7 +90,7 @@ function Head({ detail }: { readonly detail: TopicDetail }): ReactNode {
 
 function SendDialog({ topic }: { readonly topic: string }): ReactNode {
   const { t } = useMessages(pageMessages)
-  const [fields, setFields] = useState({ body: '', keys: '', tag: '' })
+  const [fields, setFields] = useState(noFields)
   const bind = (name: keyof typeof fields) => ({
     value: fields[name],
     spellCheck: false,
@@ -109,6 +105,7 @@ function SendDialog({ topic }: { readonly topic: string }): ReactNode {
       action={t('send')}
       subject={toWrittenTopic(topic)}
       isReady={fields.body !== ''}
+      onOpen={() => setFields(noFields)}
     >
       <label>
         {t('body')}
@@ -123,32 +120,6 @@ function SendDialog({ topic }: { readonly topic: string }): ReactNode {
         <Input {...bind('tag')} />
       </label>
     </ReasonDialog>
-  )
-}
-
-function Halves({ detail }: { readonly detail: TopicDetail }): ReactNode {
-  const { t, format } = useMessages(pageMessages)
-  const now = useServerNow()
-  const { topic, halves, halfCount } = detail
-  const shownHalves = halves.slice(0, pageLength)
-  return (
-    <Panel
-      title={t('halfCount')}
-      aside={t('oldestOf', { shown: shownHalves.length, count: halfCount })}
-    >
-      <ul className="lines">
-        {shownHalves.map(({ id, at }) => (
-          <li key={id}>
-            <a className="mq-name" href={messageLink({ topic, id, offset: null })}>
-              <code>{id}</code>
-            </a>
-            <span className="quiet">
-              {t('incidents.for', { duration: format.countdown(now - at) })}
-            </span>
-          </li>
-        ))}
-      </ul>
-    </Panel>
   )
 }
 

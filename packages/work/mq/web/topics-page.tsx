@@ -24,11 +24,7 @@ import { DismissReports, Notices } from './notices.tsx'
 import { pageMessages } from './page-messages.ts'
 import { GroupTable } from './components.tsx'
 import { worstFirst } from './queue-card.tsx'
-
-const maxRows = 100
-const snippet = `const orders = topic<Order>('orders')
-app.use(consume(orders, ship))
-await producer(ctx).send(orders, order)`
+import { queueSnippet } from './snippet.ts'
 
 export function TopicsPage({ fields: { text = '' } }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
@@ -41,7 +37,7 @@ export function TopicsPage({ fields: { text = '' } }: PageProps): ReactNode {
         {(topics) =>
           topics.length === 0 ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
-              <CodeSnippet code={snippet} />
+              <CodeSnippet code={queueSnippet} />
             </EmptyState>
           ) : (
             <Lists all={topics} text={text} />
@@ -63,8 +59,6 @@ function Lists(props: { readonly all: readonly TopicView[]; readonly text: strin
     matchesFilter(`${one.topic} ${toWrittenTopic(one.topic)} ${one.group}`),
   )
   const topics = allTopics.filter(({ topic }) => matchesFilter(`${topic} ${toWrittenTopic(topic)}`))
-  const overflowNote = ({ length }: readonly unknown[]) =>
-    length > maxRows ? t('more', { count: length - maxRows }) : undefined
   return (
     <>
       <div className="toolbar">
@@ -80,18 +74,13 @@ function Lists(props: { readonly all: readonly TopicView[]; readonly text: strin
         </EmptyState>
       ) : null}
       {groups.length === 0 ? null : (
-        <Panel title={t('groups')} aside={overflowNote(groups)}>
-          <GroupTable groups={worstFirst(groups).slice(0, maxRows)} namesTopics />
+        <Panel title={t('groups')}>
+          <GroupTable groups={worstFirst(groups)} namesTopics />
         </Panel>
       )}
       {topics.length === 0 ? null : (
-        <Panel title={t('topics')} aside={overflowNote(topics)}>
-          <RecordTable
-            label={t('topics')}
-            columns={columns}
-            rows={topics.slice(0, maxRows)}
-            rowKey={topicLink}
-          />
+        <Panel title={t('topics')}>
+          <RecordTable label={t('topics')} columns={columns} rows={topics} rowKey={topicLink} />
         </Panel>
       )}
     </>

@@ -1,5 +1,6 @@
 /** The admin API of the accounts that were imported from RocketMQ. No response has a secret key. */
-import { requestFields, type ShownBy } from '@settee/boot/internal/api'
+import { requestFields, withPreconditions, type ShownBy } from '@settee/boot/internal/api'
+import { hash32 } from '@settee/kit/internal'
 import { defineContract, method, type Contract } from '@settee/kit/internal/contract'
 import { mqApi as queueApi } from '@settee/mq/internal/api'
 import * as v from 'valibot'
@@ -38,6 +39,7 @@ export const accountMethods = {
     http: 'GET /accounts',
     role: 'operator',
     summary: 'List the imported RocketMQ accounts and their rights.',
+    request: v.object({}),
     response: v.object({ accounts: v.array(AccountView), globalAddresses: texts }),
   }),
   importAccounts: method({
@@ -69,13 +71,20 @@ export const accountMethods = {
   }),
 }
 
-export const accountsApi: Contract<typeof accountMethods> = defineContract(
-  'settee.Mq',
-  accountMethods,
+export const accountsApi: Contract<typeof accountMethods> = withPreconditions(
+  defineContract('settee.Mq', accountMethods),
+  {
+    importAccounts: { read: 'accounts', select: (table) => hash32(JSON.stringify(table), 0) },
+    removeAccount: {
+      read: 'accounts',
+      select: ({ accounts }, { account }) =>
+        accounts.find(({ accessKey }) => accessKey === account),
+    },
+  },
 )
 
 /** The API under `/mq`: that of the queue, and the accounts. */
 export const mqApi: Contract = defineContract('settee.Mq', {
   ...queueApi.methods,
-  ...accountMethods,
+  ...accountsApi.methods,
 })

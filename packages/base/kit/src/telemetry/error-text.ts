@@ -52,5 +52,6 @@ function factsOf(error: unknown): string[] {
 function clean(text: string, maxLength: number): string {
   // A secret that crosses the limit is recognized only by its end.
   const safeText = hideSecrets(text.slice(0, maxLength + 1024)).replaceAll(/(?!\n)\p{Cc}/gu, ' ')
-  return printable(safeText).slice(0, maxLength).toWellFormed()
+  const shown = printable(safeText)
+  return (shown.length > maxLength ? `${shown.slice(0, maxLength - 1)}…` : shown).toWellFormed()
 }

@@ -34,6 +34,8 @@ export interface ReasonDialogProps {
   readonly nextRequest?: (response: unknown, request: Fields) => Fields | undefined
   /** The label of the button that opens the dialog, and of the button that confirms it. */
   readonly action: string
+  /** The label of the button that confirms, if it differs from `action`. */
+  readonly confirmation?: string
   /** Says what the action does. Default: the action, followed by `subject`. */
   readonly title?: string
   /** What the action applies to, such as the name of a job. */
@@ -211,7 +213,7 @@ function ReasonForm(
             (asksReason && (by === '' || why === ''))
           }
         >
-          {action}
+          {props.confirmation ?? action}
         </Button>
       </div>
     </form>

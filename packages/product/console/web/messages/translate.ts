@@ -27,6 +27,8 @@ export interface Translate<Key extends string = SharedKey> {
    * driver, is quoted as it is, and attributed to `by` if that is given.
    */
   text(text: string, by?: string): string
+  /** Like `text`, but returns undefined for a text that no catalog has. */
+  recognize(text: string): string | undefined
 }
 
 export const sharedMessages: Messages = {
@@ -118,7 +120,7 @@ export function createTranslate<Key extends string>(
     const quotedText = orElse(text, by === '' ? 'foreign.text' : 'foreign.report', { text, by })
     return recognize(text) ?? quotedText
   }
-  return Object.assign(translate, { orElse, text: translateText })
+  return Object.assign(translate, { orElse, text: translateText, recognize })
 }
 
 let areFlagsPrefixed = false

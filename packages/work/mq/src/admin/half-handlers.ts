@@ -1,10 +1,12 @@
 /** Lists half messages, and ends them for an operator. */
 import type { ApiHandlers } from '@settee/boot/internal'
 import { several } from '@settee/kit/internal'
-import type { Half } from '../core/state.ts'
+import { nameOf, type Half } from '../core/state.ts'
 import { badOption } from '../errors.ts'
 import type { halfMethods } from '../half-api.ts'
+import { nameTopic } from '../protocol/topic-name.ts'
 import type { Broker } from '../server/broker.ts'
+import { checkCount } from './check-count.ts'
 import { readTime } from './messages.ts'
 
 type Selection = Partial<Record<'topic' | 'group' | 'before', string | undefined>>
@@ -15,11 +17,11 @@ const maxEndedPerFlush = 2000
 export function halfHandlers(broker: Broker): ApiHandlers<typeof halfMethods> {
   const { halves } = broker.state
   return {
-    async halves({ limit, keys, ...selection }) {
+    async halves({ limit, skip = 0, keys, ...selection }) {
       const selected = select(broker, selection)
       if (keys) await broker.store.durable()
       const items = []
-      for (const [, half] of selected.slice(0, limit)) {
+      for (const [, half] of selected.slice(skip, skip + limit)) {
         const { topic, group = '', id, entry } = half
         const item = { topic: topic.name, group, id, at: entry.at }
         items.push(keys ? { ...item, keys: await readKeys(broker, half) } : item)
@@ -27,13 +29,18 @@ export function halfHandlers(broker: Broker): ApiHandlers<typeof halfMethods> {
       return { count: selected.length, items }
     },
     async endHalf({ topic, id, outcome }, { describe }) {
+      const isOpen = halves.has(nameOf(broker.topicOf(topic), id))
       await broker.endHalf(topic, id, outcome === 'commit')
-      describe({ message: `${verbs[outcome]} the transactional message ${id} of topic "${topic}"` })
+      const subject = `the transactional message ${id} of ${nameTopic(topic)}`
+      const verb = verbs[outcome]
+      describe({ message: isOpen ? `${verb} ${subject}` : `${subject} was already ${verb}` })
       return { id, outcome }
     },
-    async endHalves({ topic, group, before, outcome, dryRun }, { describe }) {
+    async endHalves({ topic, group, before, outcome, maxCount, dryRun }, { describe }) {
       const selected = select(broker, { topic, group, before })
-      if (dryRun) return { count: selected.length }
+      checkCount(selected.length, maxCount)
+      if (dryRun)
+        return { count: selected.length, sample: selected.slice(0, 5).map(([, { id }]) => id) }
       let count = 0
       while (selected.length > 0) {
         // A producer's own decision, made during the last flush, stays.
@@ -44,7 +51,7 @@ export function halfHandlers(broker: Broker): ApiHandlers<typeof halfMethods> {
         count += open.length
       }
       const messages = several(count, 'transactional message')
-      describe({ message: `${verbs[outcome]} ${messages} of topic "${topic}"` })
+      describe({ message: `${verbs[outcome]} ${messages} of ${nameTopic(topic)}` })
       return { count }
     },
   }

@@ -1,20 +1,22 @@
 /** Handlers of the admin API and the timeline. Loaded on the first admin request. */
 import { randomBytes } from 'node:crypto'
 import type { AdminHandlers } from '@settee/boot/internal'
-import { oneLine, several } from '@settee/kit/internal'
+import { several } from '@settee/kit/internal'
 import type { mqApi, TopicView } from '../api.ts'
 import type { ReplicatedQueue } from '../replication/replicated-queue.ts'
 import { closureOf } from '../core/operator-options.ts'
 import { checkRange } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
-import { badOption, mqError } from '../errors.ts'
+import { mqError } from '../errors.ts'
 import { identifyMessage, toContentHeader } from '../core/id-use.ts'
 import { blankEnvelope } from '../protocol/message.ts'
+import { nameTopic } from '../protocol/topic-name.ts'
 import type { Broker } from '../server/broker.ts'
 import type { DamageMonitor } from '../server/damage-monitor.ts'
 import { countAhead } from '../server/recount-ahead.ts'
+import { deadLetterHandlers } from './dead-letters.ts'
 import { leftoverHandlers } from './leftover-handlers.ts'
-import { detailOf, listMessages, offsetOf, readAt } from './messages.ts'
+import { detailOf, listMessages, offsetOf } from './messages.ts'
 import { pauseHandlers } from './pause-handlers.ts'
 import { queueHandlers } from './queue-handlers.ts'
 import { Search } from './search.ts'
@@ -36,6 +38,7 @@ export function createHandlers(
   const handlers = {
     ...topicHandlers(broker, monitor),
     ...messageHandlers(broker),
+    ...deadLetterHandlers(broker),
     ...halfHandlers(broker),
     ...topicActions(broker),
     ...queueHandlers(broker),
@@ -91,8 +94,8 @@ function quarantineHandler(damage?: DamageMonitor): Pick<Handlers, 'quarantine' 
       throw mqError('SETTEE_MQ_NOT_FOUND', 'a queue in memory has no quarantine')
     },
     async quarantine({ dryRun }, { describe }) {
-      if (damage === undefined) return { files: [], lost: [], lostCount: 0, keptIn: '' }
-      const report = await damage.quarantine(dryRun)
+      const noDamage = { files: [], lost: [], lostCount: 0, keptIn: '' }
+      const report = (await damage?.quarantine(dryRun)) ?? noDamage
       const [files, lost] = [
         several(report.files.length, 'file'),
         several(report.lostCount, 'message'),
@@ -147,32 +150,17 @@ function topicHandlers(
   }
 }
 
-function messageHandlers(
-  broker: Broker,
-): Pick<Handlers, 'messages' | 'message' | 'dead' | 'timeline'> {
+function messageHandlers(broker: Broker): Pick<Handlers, 'messages' | 'message' | 'timeline'> {
   const { store } = broker
   const search = new Search(store)
   return {
     timeline: (key) => timelineOf(store, search, key),
-    message: async ({ topic, id, bodyBytes }) =>
-      detailOf(store, await search.one(broker.topicOf(topic), id, bodyBytes)),
+    message: async ({ topic, id, bodyBytes, skip }) =>
+      detailOf(store, await search.one(broker.topicOf(topic), id, bodyBytes), skip),
     async messages({ from, ...request }) {
       const topic = broker.topicOf(request.topic)
       const offset = from === undefined ? undefined : await offsetOf(store, topic, from)
       return listMessages(store, topic, offset, request)
-    },
-    async dead({ from = '@0', limit, bodyBytes, ...request }) {
-      const { topic, leases } = broker.subscriptionOf(request.topic, request.group)
-      const firstOffset = await offsetOf(store, topic, from)
-      const offsets = Float64Array.from(leases.dead.keys()).filter(
-        (offset) => offset >= firstOffset,
-      )
-      const messages = await readAt(store, topic, offsets.toSorted(), bodyBytes, limit)
-      const items = messages.flatMap((message) => {
-        const task = leases.dead.get(message.offset!)
-        return task ? { ...message, attempt: task.attempt, reason: oneLine(task.reason) } : []
-      })
-      return { count: leases.dead.size, items }
     },
   }
 }
@@ -205,20 +193,20 @@ function topicActions(broker: Broker): Pick<Handlers, 'send' | 'remove'> {
         producer: `${by}@by-hand`,
         bornAt: Math.floor(broker.store.clock.now()),
       })
-      const text = `sent a message to topic "${topic}"${isDuplicate ? ' (a duplicate id, so nothing was stored)' : ''}`
+      const text = `sent a message to ${nameTopic(topic)}${isDuplicate ? ' (a duplicate id, so nothing was stored)' : ''}`
       describe({ message: text, after: id })
       const groupCount = broker.state.topics.get(topic)?.subscriptions.size ?? 0
       return { id, offset: recallHandle === '' ? offset : null, groupCount, isDuplicate }
     },
     async remove({ topic }, { describe }) {
       await broker.admin.removeTopic(topic)
-      describe({ message: `removed topic "${topic}"` })
+      describe({ message: `removed ${nameTopic(topic)}` })
       return { topic }
     },
   }
 }
 
-function groupActions(broker: Broker): Pick<Handlers, 'replay' | 'skip' | 'revive' | 'discard'> {
+function groupActions(broker: Broker): Pick<Handlers, 'replay' | 'skip'> {
   async function locate(topic: string, group: string, position: string) {
     const requestedOffset = await offsetOf(broker.store, broker.topicOf(topic), position)
     const subscription = broker.subscriptionOf(topic, group)
@@ -245,7 +233,7 @@ function groupActions(broker: Broker): Pick<Handlers, 'replay' | 'skip' | 'reviv
       const { offset, cursor, openFrom, aheadFrom } = await locate(topic, group, from)
       const count = Math.max(Math.max(cursor - offset, 0) + aheadFrom - openFrom, 0)
       if (!dryRun) await broker.admin.seek(topic, group, 'replayed', offset)
-      const text = `replayed up to ${several(count, 'message')} of topic "${topic}" to group "${group}"`
+      const text = `replayed up to ${several(count, 'message')} of ${nameTopic(topic)} to group "${group}"`
       describe({ message: text, before: `@${cursor}`, after: `@${Math.min(cursor, offset)}` })
       return { offset, count }
     },
@@ -253,26 +241,9 @@ function groupActions(broker: Broker): Pick<Handlers, 'replay' | 'skip' | 'reviv
       const { offset, cursor, openBefore, aheadBefore } = await locate(topic, group, to)
       const count = Math.max(offset - cursor, 0) - aheadBefore + openBefore
       if (!dryRun) await broker.admin.seek(topic, group, 'skipped', offset)
-      const text = `skipped up to ${several(count, 'message')} of topic "${topic}" for group "${group}"`
+      const text = `skipped up to ${several(count, 'message')} of ${nameTopic(topic)} for group "${group}"`
       describe({ message: text, before: `@${cursor}`, after: `@${Math.max(cursor, offset)}` })
       return { offset, count }
-    },
-    async revive({ topic, group, offsets }, { describe }) {
-      const count = await broker.admin.endDead(topic, group, 'revived', offsets)
-      describe({
-        message: `redrove ${several(count, 'dead letter')} of topic "${topic}" to group "${group}"`,
-      })
-      return { count }
-    },
-    async discard({ topic, group, offsets, all }, { describe }) {
-      if (all === (offsets !== undefined)) {
-        throw badOption('specify the dead letters to discard with either --offsets or --all')
-      }
-      const count = await broker.admin.endDead(topic, group, 'discarded', offsets)
-      describe({
-        message: `discarded ${several(count, 'dead letter')} of topic "${topic}" for group "${group}"`,
-      })
-      return { count }
     },
   }
 }

@@ -2,6 +2,7 @@
 import { requestFields } from '@settee/boot/internal/api'
 import { method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
+import { maxCount } from './bulk-api.ts'
 
 const { text, whole, dryRun } = requestFields
 
@@ -12,6 +13,7 @@ export const leftoverMethods = {
     request: v.object({
       family: text('Name without its changing end, such as cache for cache-42.'),
       idleMs: v.optional(whole('Time without use; by default the retention time.')),
+      maxCount,
       dryRun,
     }),
     response: v.object({
@@ -22,7 +24,7 @@ export const leftoverMethods = {
   dismiss: method({
     http: 'POST /reports/dismiss',
     summary: 'Close the incidents of released groups and expired messages.',
-    request: v.object({}),
+    request: v.object({ maxCount }),
     response: v.object({ count: v.number() }),
   }),
 }

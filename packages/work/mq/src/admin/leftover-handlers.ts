@@ -6,13 +6,14 @@ import { siteGroupPrefix } from '../core/position.ts'
 import type { Subscription } from '../core/subscription.ts'
 import type { Broker } from '../server/broker.ts'
 import { isQuiet, ownerOf } from '../server/leftovers/name-limits.ts'
+import { checkCount } from './check-count.ts'
 
 export function leftoverHandlers(
   broker: Broker,
 ): Pick<ApiHandlers<typeof mqApi.methods>, 'prune' | 'dismiss'> {
   const { state, store, leftovers } = broker
   return {
-    async prune({ family, idleMs = store.limits.retentionMs, dryRun }, { describe }) {
+    async prune({ family, idleMs = store.limits.retentionMs, maxCount, dryRun }, { describe }) {
       const isIdle = (one: Subscription): boolean =>
         leftovers.idle.idleMsOf(one) > idleMs &&
         one.policy.target === '' &&
@@ -31,6 +32,7 @@ export function leftoverHandlers(
         group,
         count: lag + leases.dead.size,
       }))
+      checkCount(groups.length + topics.length, maxCount)
       if (!dryRun) {
         for (const one of subscriptions) broker.admin.appendUnsubscribe(one)
         for (const { id } of topics) store.append('topicRemoved', { topicId: id })
@@ -42,7 +44,8 @@ export function leftoverHandlers(
       })
       return { groups, topics: topics.map(({ name }) => name) }
     },
-    async dismiss(_request, { describe }) {
+    async dismiss({ maxCount }, { describe }) {
+      checkCount(leftovers.reports.list().length, maxCount)
       const count = leftovers.reports.dismiss()
       await store.durable()
       describe({ message: `dismissed ${several(count, 'report')} of released messages` })

@@ -198,10 +198,15 @@ function formatBody(
   return { body: Buffer.from(bytes).toString('hex'), encoding: 'hex', isCut }
 }
 
-export async function detailOf(store: Store, message: MessageView): Promise<MessageDetail> {
+export async function detailOf(
+  store: Store,
+  message: MessageView,
+  skip = 0,
+): Promise<MessageDetail> {
   const subscriptions = [...(store.state.topics.get(message.topic)?.subscriptions.values() ?? [])]
   const groups: GroupDelivery[] = []
-  for (const subscription of message.offset === null ? [] : subscriptions.slice(0, maxGroups)) {
+  const shown = message.offset === null ? [] : subscriptions.slice(skip, skip + maxGroups)
+  for (const subscription of shown) {
     // Yield to the event loop, because the lookup for each group scans the whole history.
     await nextTurn()
     const finishedEnd = await findFinishedEnd(store, subscription, message.offset!)

@@ -4,6 +4,7 @@ import { wholeQueue } from '../core/attributes.ts'
 import { defaultTopicOptions, topicOptionsName, topicOptionsOf } from '../core/operator-options.ts'
 import { groupOptionsOf, groupOptionsPrefix } from '../core/operator-options.ts'
 import { mqError } from '../errors.ts'
+import { nameTopic } from '../protocol/topic-name.ts'
 import type { Broker } from '../server/broker.ts'
 import type { pauseMethods } from './pause-api.ts'
 
@@ -22,7 +23,11 @@ export function pauseHandlers(broker: Broker): ApiHandlers<typeof pauseMethods> 
         broker.admin.wake(subscriptions)
       }
       await store.durable()
-      describe({ message: `resumed group "${group}"`, before: isChanged ? 'paused' : 'not paused' })
+      describe(
+        isChanged
+          ? { message: `resumed group "${group}"`, before: 'paused', after: 'active' }
+          : { message: `group "${group}" was not paused` },
+      )
       return { isChanged }
     },
     async open({ topic }, { describe }) {
@@ -35,7 +40,15 @@ export function pauseHandlers(broker: Broker): ApiHandlers<typeof pauseMethods> 
         broker.admin.wake(subscriptions.values())
       }
       await store.durable()
-      describe({ message: `opened topic "${topic}"`, before: `perm ${options.perm}` })
+      describe(
+        isChanged
+          ? {
+              message: `opened ${nameTopic(topic)}`,
+              before: `perm ${options.perm}`,
+              after: `perm ${perm}`,
+            }
+          : { message: `${nameTopic(topic)} was already open` },
+      )
       return { isChanged }
     },
   }

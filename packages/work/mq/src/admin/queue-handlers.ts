@@ -2,6 +2,7 @@
 import type { AdminHandlers } from '@settee/boot/internal'
 import { several } from '@settee/kit/internal'
 import type { mqApi } from '../api.ts'
+import { nameTopic } from '../protocol/topic-name.ts'
 import type { Broker } from '../server/broker.ts'
 import { pinQueueCount, setQueueCount } from '../server/topic-queues.ts'
 
@@ -17,9 +18,9 @@ export function queueHandlers(
       const queues = several(count, 'queue')
       describe(
         previousCount === null
-          ? { message: `created topic "${topic}" with ${queues}` }
+          ? { message: `created ${nameTopic(topic)} with ${queues}` }
           : {
-              message: `gave topic "${topic}" ${queues}`,
+              message: `gave ${nameTopic(topic)} ${queues}`,
               before: `${previousCount}`,
               after: `${count}`,
             },

@@ -10,6 +10,7 @@ import { rpcTarget, type Policy, type Subscription } from '../core/subscription.
 import type { Topic } from '../core/topic.ts'
 import { entryAt } from '../core/topic-index.ts'
 import type { Broker } from '../server/broker.ts'
+import { onDeadLetterOf } from '../server/group-rules.ts'
 import { describeRemedy, leftoverIncidents } from './leftover-incidents.ts'
 import { findFailureWarning, limitIncidents } from './limit-incidents.ts'
 import { closureOf, describePause, subscriptionPauseOf } from '../core/operator-options.ts'
@@ -127,6 +128,7 @@ export class QueueMonitor {
       ...(pausedBy && { pausedBy }),
       ...policy,
       target: showTarget(policy.target),
+      ...(policy.target && { onDeadLetter: onDeadLetterOf(this.#broker.store, subscription) }),
     }
   }
 

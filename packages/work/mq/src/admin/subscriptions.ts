@@ -9,6 +9,7 @@ import { isSameSelection } from '../core/selection.ts'
 import { checkPolicy, defaultPolicy, type Policy, type Subscription } from '../core/subscription.ts'
 import { mqError } from '../errors.ts'
 import { checkText } from '../protocol/message.ts'
+import { nameTopic } from '../protocol/topic-name.ts'
 import type { Broker } from '../server/broker.ts'
 import { onDeadLetterOf, setOnDeadLetter } from '../server/group-rules.ts'
 import { hasRoomForGroups } from '../server/leftovers/name-limits.ts'
@@ -17,9 +18,9 @@ import { showTarget, type QueueMonitor } from './queue-monitor.ts'
 type Handlers = ApiHandlers<typeof mqApi.methods>
 
 interface Plan {
-  readonly before: Policy | undefined
-  /** Set if the plan changes it. */
-  readonly formerRule: Terms['onDeadLetter']
+  readonly group: string
+  /** The terms that revert the plan; undefined if none can. */
+  readonly formerTerms: Partial<Terms> | undefined
   readonly changes: readonly KeyChange[]
   carryOut(): Promise<void>
 }
@@ -34,44 +35,30 @@ export function subscriptionHandlers(
       const plan = planOf(broker, topic, group, terms)
       await plan.carryOut()
       const updatedSubscription = broker.subscriptionOf(topic, group)
-      const { target, tags, filters, ...rest } = plan.before ?? {}
-      const { policy } = updatedSubscription
+      const former = plan.changes.length > 0 && plan.formerTerms
       describe({
-        message: `subscribed group "${group}" to topic "${topic}"`,
+        message: `subscribed group "${group}" to ${nameTopic(topic)}`,
         ...differenceOf(plan.changes),
-        // The previous target is not recorded, so a change of the target cannot be undone. Only
-        // a consumer can set a filter again.
-        ...(target === policy.target &&
-          filters === policy.filters && {
-            undo: {
-              method: 'subscribe',
-              request: {
-                topic,
-                group,
-                ...(!filters && { tags }),
-                ...rest,
-                ...(plan.formerRule && { onDeadLetter: plan.formerRule }),
-              },
-            },
-          }),
+        ...(former && { undo: { method: 'subscribe', request: { topic, group, ...former } } }),
       })
       return monitor.groupOf(updatedSubscription)
     },
     async unsubscribe({ topic, group }, { describe }) {
       const { lag, leases } = broker.subscriptionOf(topic, group)
+      const deadCount = leases.dead.size
       await broker.admin.unsubscribe(topic, group)
       describe({
-        message: `unsubscribed group "${group}" from topic "${topic}"`,
-        before: `${lag} unfinished, ${several(leases.dead.size, 'dead letter')}`,
+        message: `unsubscribed group "${group}" from ${nameTopic(topic)}`,
+        before: `${lag} unfinished, ${several(deadCount, 'dead letter')}`,
       })
-      return { count: lag + leases.dead.size }
+      return { count: lag + deadCount }
     },
     async declare({ topic, values, ifVersion, dryRun }, { describe }) {
       checkText('topic', topic)
       const version = state.topics.get(topic)?.version ?? 0
       if (ifVersion !== undefined && ifVersion !== version) {
         throw refusalError(
-          `topic "${topic}" is now at version ${version}, not ${ifVersion}; review its current state and try again`,
+          `${nameTopic(topic)} is now at version ${version}, not ${ifVersion}; review its current state and try again`,
         )
       }
       const plans = Object.entries(values.groups).map((one) => planOf(broker, topic, ...one))
@@ -87,7 +74,16 @@ export function subscriptionHandlers(
       if (dryRun) return { version, changes }
       const declaredTopic = broker.openTopic(topic)
       await Promise.all([...plans.map((plan) => plan.carryOut()), store.durable()])
-      describe({ message: `declared topic "${topic}"`, ...differenceOf(changes) })
+      const groups = Object.fromEntries(plans.map((plan) => [plan.group, plan.formerTerms]))
+      const isRevertible =
+        plans.some((plan) => plan.changes.length > 0) && plans.every((plan) => plan.formerTerms)
+      describe({
+        message: `declared ${nameTopic(topic)}`,
+        ...differenceOf(changes),
+        ...(isRevertible && {
+          undo: { method: 'declare', request: { topic, values: { groups } } },
+        }),
+      })
       return { version: declaredTopic.version, changes }
     },
   }
@@ -123,8 +119,8 @@ function planOf(broker: Broker, topic: string, group: string, terms: Terms): Pla
   if (isRuleChanged)
     changes.push({ key: `${group}.onDeadLetter`, before: formerRule ?? null, after: onDeadLetter })
   return {
-    before,
-    formerRule: isRuleChanged ? formerRule : undefined,
+    group,
+    formerTerms: findFormerTerms(before, policy, isRuleChanged ? formerRule : undefined),
     changes,
     carryOut() {
       if (subscription !== undefined) broker.newGroups.confirm(subscription)
@@ -135,6 +131,18 @@ function planOf(broker: Broker, topic: string, group: string, terms: Terms): Pla
       return broker.store.durable()
     },
   }
+}
+
+/** A target may have secrets, so it is not recorded. Only a consumer can set a filter again. */
+function findFormerTerms(
+  before: Policy | undefined,
+  policy: Policy,
+  onDeadLetter: Terms['onDeadLetter'],
+): Plan['formerTerms'] {
+  if (before === undefined) return undefined
+  const { target, tags, filters, ...rest } = before
+  if (target !== policy.target || filters !== policy.filters) return undefined
+  return { ...(!filters && { tags }), ...rest, ...(onDeadLetter && { onDeadLetter }) }
 }
 
 function refuseTagConflict(broker: Broker, subscription: Subscription, policy: Policy): void {

@@ -72,7 +72,7 @@ function* eventsForName({ state }: Store, key: string, at: number): Generator<Ti
       at,
       kind: 'group',
       message: `consumer group with a lag of ${several(lag, 'message')} and ${several(dead, 'dead letter')}`,
-      subject: `${topic.name} → ${group}`,
+      subject: `${toWrittenTopic(topic.name)} → ${group}`,
       why: '',
       values: { lag, dead },
       page: pageOf(topic.name, group),
@@ -85,7 +85,13 @@ function* eventsForMessage(detail: MessageDetail, now: number): Generator<Timeli
   const name = offset === null ? detail.id : `@${offset}`
   const [producer = ''] = detail.producer.split('@', 1)
   const page = `${pageOf(topic)}/messages/${encodeURIComponent(name)}`
-  const baseEvent = { at, subject: `${topic} ${name}`, why: problem, values: { producer }, page }
+  const baseEvent = {
+    at,
+    subject: `${toWrittenTopic(topic)} ${name}`,
+    why: problem,
+    values: { producer },
+    page,
+  }
   const sentText = producer === '' ? 'sent' : `sent by "${producer}"`
   if (state === 'delayed') {
     const text = `${sentText} for delayed delivery`

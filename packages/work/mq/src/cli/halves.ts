@@ -1,7 +1,7 @@
 /** `settee mq halves` and `settee mq end-halves`. */
 import type { Shown } from '@settee/boot/internal/api'
 import { formatInstant, renderTable, type ModuleCli } from '@settee/boot/internal/cli'
-import { several, type ResponseOf } from '@settee/kit/internal'
+import { printableLine, several, type ResponseOf } from '@settee/kit/internal'
 import type { halfMethods } from '../half-api.ts'
 import { toWrittenTopic } from '../protocol/topic-name.ts'
 import { completeRequests } from './complete-requests.ts'
@@ -10,15 +10,19 @@ export const halfCommands: NonNullable<ModuleCli<typeof halfMethods>['methods']>
   halves: { completeRequests, render: renderHalves },
   endHalves: {
     completeRequests,
-    render: ({ count }, { outcome, dryRun }) =>
-      `${dryRun ? 'Would end' : 'Ended'} ${several(count, 'half message')} with a ${String(outcome)}.`,
+    render: ({ count, sample = [] }, { outcome, dryRun }) =>
+      [
+        `${dryRun ? 'Would end' : 'Ended'} ${several(count, 'half message')} with a ${String(outcome)}.`,
+        ...sample.map((id) => `  ${printableLine(id)}`),
+        ...(sample.length > 0 ? [`To end no more than these, add --max-count ${count}.`] : []),
+      ].join('\n'),
   },
 }
 
-export function renderHalves({
-  count,
-  items,
-}: Shown<ResponseOf<typeof halfMethods.halves>>): string {
+export function renderHalves(
+  { count, items }: Shown<ResponseOf<typeof halfMethods.halves>>,
+  { skip = 0 }: { skip?: number | undefined } = {},
+): string {
   const table = renderTable(items, {
     columns: {
       topic: (one) => toWrittenTopic(one.topic),
@@ -33,7 +37,8 @@ export function renderHalves({
     uncut: ['topic', 'producer group', 'id', 'sent', 'keys'],
     empty: 'No half messages.',
   })
-  return count > items.length
-    ? `${table}\nShowing ${items.length} of ${count}; raise --limit for more.`
+  const end = skip + items.length
+  return count > end
+    ? `${table}\nShowing ${items.length} of ${count}; for the next page, add --skip ${end}.`
     : table
 }

@@ -24,5 +24,8 @@ export const pruneCommand: MethodCommand<typeof mqApi.methods.prune> = {
       ...topics.map((topic) => `Unused topic: ${toWrittenTopic(topic)}`),
       `${dryRun ? 'Would remove' : 'Removed'} ${several(groups.length, 'subscription')} and ${several(topics.length, 'topic')}.`,
       ...(groups.length + topics.length === 0 ? hints : []),
+      ...(dryRun && groups.length + topics.length > 0
+        ? [`To remove no more than these, add --max-count ${groups.length + topics.length}.`]
+        : []),
     ].join('\n'),
 }

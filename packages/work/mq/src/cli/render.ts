@@ -56,7 +56,7 @@ export function describeClosure({ topic, closedTo }: Answer<'topics'>[number]): 
 }
 
 export function renderDeadLetters(
-  { count, items }: Answer<'dead'>,
+  { count, items, next }: Answer<'dead'>,
   { topic, group }: { topic: string; group: string },
 ): string {
   if (count === 0) return 'No dead letters.'
@@ -72,6 +72,7 @@ export function renderDeadLetters(
       },
       footnote: ({ offset, reason }) => `@${offset}: ${reason}`,
     }),
+    next !== undefined && `For the next page, add --from @${next}`,
     `${items.length} of ${several(count, 'dead letter')}. To send all back: settee mq redrive ${quoteArgument(topic)} ${quoteArgument(group)}`,
   )
 }
@@ -140,9 +141,12 @@ function renderGroupTable(groups: readonly GroupView[]): string {
   })
 }
 
-export function renderMessageDetail(message: MessageDetail): string {
+export function renderMessageDetail(
+  message: MessageDetail,
+  { skip = 0 }: { skip?: number } = {},
+): string {
   const { id, state, offset, at, producer, tag, orderKey, xid, traceId, groups } = message
-  const omittedCount = offset === null ? 0 : message.groupCount - groups.length
+  const omittedCount = offset === null ? 0 : message.groupCount - skip - groups.length
   return paragraphs(
     renderFields({
       id,
@@ -159,7 +163,8 @@ export function renderMessageDetail(message: MessageDetail): string {
     }),
     bodyOf(message).trimEnd(),
     ...groups.map(renderDelivery),
-    omittedCount > 0 && `${several(omittedCount, 'more group')} not shown.`,
+    omittedCount > 0 &&
+      `${several(omittedCount, 'more group')} not shown; add --skip ${skip + groups.length}.`,
   )
 }
 

@@ -3,7 +3,7 @@ import { Caller, createPrecheck, type CallerOptions } from '@settee/bolt/interna
 import { isSetteeError, type Clock } from '@settee/kit/internal'
 import type { Position } from '../core/position.ts'
 import type { BroadcastBatch, BroadcastRequest } from '../protocol/broadcast.ts'
-import { maxReasonLength } from '../protocol/engine.ts'
+import { cutReason } from '../protocol/engine.ts'
 import type {
   Delivery,
   Engine,
@@ -104,7 +104,7 @@ export class FrameEngine implements Engine {
 
   async settle(group: string, { message, receipt }: Delivery, outcome: Outcome): Promise<string> {
     const { kind, afterMs } = outcome
-    const reason = outcome.reason.slice(0, maxReasonLength)
+    const reason = cutReason(outcome.reason)
     await this.#caller.call(exchanges.settle, {
       topic: message.topic,
       group,

@@ -37,6 +37,7 @@ import {
   type Property,
 } from '../protocol/message.ts'
 import { linkOf, type Link } from './link.ts'
+import { toWrittenTopic } from '../protocol/topic-name.ts'
 import { describeMessage } from './spans.ts'
 import { checkBody, checkTopic, encodeBody, type Topic } from './topic.ts'
 
@@ -222,7 +223,11 @@ class Sender implements Producer {
     const { tag, orderKey, [comparedProperties]: properties = options.properties } = options
     const effect = identifyMessage(topicName, body, { tag, orderKey, properties }, options.id)
     const id = effect === undefined ? (options[retryId] ?? this.#createId()) : effect.id
-    const span = this.#ctx.tracer.open('producer', `send ${topicName}`, context.span)
+    const span = this.#ctx.tracer.open(
+      'producer',
+      `send ${toWrittenTopic(topicName)}`,
+      context.span,
+    )
     describeMessage(span, this.#queueConnection.system, topicName, id)
     try {
       const messageContext = span === undefined ? context : { ...context, span }
@@ -320,7 +325,7 @@ class Sender implements Producer {
         !this.#claim(claimKey, effect!))
     )
       return { recallHandle: '', isDuplicate: true }
-    const summary = `send ${message.id} to ${message.topic}`
+    const summary = `send ${message.id} to ${toWrittenTopic(message.topic)}`
     const orderKey = message.orderKey === '' ? undefined : `mq:${message.topic}/${message.orderKey}`
     // The access rules do not apply to RocketMQ.
     const requiredRight = system === 'settee' ? (['send', message.topic] as const) : undefined

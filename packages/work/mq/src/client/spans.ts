@@ -7,6 +7,7 @@ import {
   type Tracer,
 } from '@settee/kit/internal'
 import type { Delivery } from '../protocol/engine.ts'
+import { toWrittenTopic } from '../protocol/topic-name.ts'
 
 export function describeMessage(
   span: Span | undefined,
@@ -15,7 +16,7 @@ export function describeMessage(
   id: string,
 ): void {
   span?.set('messaging.system', system)
-  span?.set('messaging.destination.name', topic)
+  span?.set('messaging.destination.name', toWrittenTopic(topic))
   span?.set('messaging.message.id', id)
 }
 
@@ -31,7 +32,11 @@ export function contextOf(
 ): RequestContext {
   const headers = message.trace.map(({ name, value }) => [name, value] as const)
   const producerContext = headers.length === 0 ? {} : readTrace(Object.fromEntries(headers))
-  const span = tracer.open('consumer', `process ${message.topic}`, producerContext.span)
+  const span = tracer.open(
+    'consumer',
+    `process ${toWrittenTopic(message.topic)}`,
+    producerContext.span,
+  )
   if (span === undefined) return producerContext
   describeMessage(span, system, message.topic, message.id)
   span.set('messaging.consumer.group.name', group)

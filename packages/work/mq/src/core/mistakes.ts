@@ -3,7 +3,7 @@
  * The stored reason of such a failure starts with the error's code. @format
  */
 import { describeError, errorsWithin, isSetteeError, repetitionErrors } from '@settee/kit/internal'
-import { maxReasonLength } from '../protocol/engine.ts'
+import { cutReason, maxReasonLength } from '../protocol/engine.ts'
 
 const codes = Object.keys(repetitionErrors)
 
@@ -11,7 +11,7 @@ const codes = Object.keys(repetitionErrors)
 export function describeFailure(error: unknown): string {
   for (const one of errorsWithin(error).keys()) {
     if (isSetteeError(one) && codes.includes(one.code))
-      return `${one.code}: ${one.message}`.slice(0, maxReasonLength)
+      return cutReason(`${one.code}: ${one.message}`)
   }
   return describeError(error, maxReasonLength)
 }

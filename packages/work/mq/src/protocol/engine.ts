@@ -120,6 +120,11 @@ export interface Delivery {
 export type Outcome = TaskOutcome
 
 export const maxReasonLength = 300
+
+/** A reason that is too long ends with an ellipsis. */
+export function cutReason(reason: string): string {
+  return reason.length <= maxReasonLength ? reason : `${reason.slice(0, maxReasonLength - 1)}…`
+}
 /** The longest lease and the longest retry delay, as in RocketMQ. */
 export const maxLeaseOrDelayMs = 12 * 3_600_000
 /** The maximum number of messages in one receive. */

@@ -16,3 +16,15 @@ export function toWrittenTopic(stored: string): string {
   const written = stored.replaceAll('%2E', '.').replaceAll('%25', '%')
   return toStoredTopic(written) === stored ? written : stored
 }
+
+/** Names a topic in a message for users: `topic "invoice.paid"`. */
+export function nameTopic(stored: string): string {
+  return `topic "${toWrittenTopic(stored)}"`
+}
+
+/** Gives each topic that a message names its written spelling. */
+export function withWrittenTopics(message: string): string {
+  return message.replaceAll(/(?<=[Tt]opic "|主题 |settee mq [a-z-]+ '?)[\w%|-]+/g, (stored) =>
+    toWrittenTopic(stored),
+  )
+}

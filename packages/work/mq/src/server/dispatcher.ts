@@ -12,7 +12,7 @@ import { selectionOf, selects, type Selection } from '../core/selection.ts'
 import type { Subscription } from '../core/subscription.ts'
 import { isLossReason } from '../core/suspects.ts'
 import { mqMessages } from '../message-catalog.ts'
-import { maxReasonLength, overdueReason, release } from '../protocol/engine.ts'
+import { cutReason, overdueReason, release } from '../protocol/engine.ts'
 import type { Delivery, Outcome, ReceiveRequest } from '../protocol/engine.ts'
 import type { Envelope } from '../protocol/message.ts'
 import { admitMatches } from './filtered-admission.ts'
@@ -236,7 +236,7 @@ export class Dispatcher {
       kind === 'retry' && isLossReason(reason) && this.#isolator.spares(subscription, task)
     // Copy the string through a buffer, because a slice would keep the whole original string in
     // memory.
-    const truncatedReason = reason && Buffer.from(reason.slice(0, maxReasonLength)).toString()
+    const truncatedReason = reason && Buffer.from(cutReason(reason)).toString()
     const settled = {
       id,
       offset,

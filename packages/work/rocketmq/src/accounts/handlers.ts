@@ -24,6 +24,7 @@ export function createAccountHandlers(
 ): Handlers {
   async function commit(before: AccountTable, after: AccountTable, call: ApiCall | undefined) {
     const changes = compare(before, after)
+    call?.describe({ message: 'left the RocketMQ accounts as they were' })
     if (call === undefined || JSON.stringify(before) === JSON.stringify(after)) return changes
     await store.save(after, after.accounts.length < before.accounts.length)
     // Waiting consumers ask again, with their new rights.

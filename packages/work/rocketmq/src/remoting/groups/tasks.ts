@@ -11,7 +11,7 @@
 import type { Task } from '@settee/kit/internal'
 import { isPullerName, progressOf, toCommit } from '@settee/mq/internal/broker'
 import type { Entry, RetryPlace, Store, Subscription } from '@settee/mq/internal/broker'
-import { maxLeaseOrDelayMs, maxReasonLength, type Outcome } from '@settee/mq/internal/protocol'
+import { cutReason, maxLeaseOrDelayMs, type Outcome } from '@settee/mq/internal/protocol'
 import type { Member } from './member.ts'
 
 /** How long a lease outlasts a restart of the queue. */
@@ -67,7 +67,7 @@ export function settleTask(
   { kind, afterMs, reason }: Outcome,
 ): void {
   if (task.phase !== 'leased') leaseTask(store, subscription, task, member)
-  const outcome = { kind, afterMs, reason: reason.slice(0, maxReasonLength) }
+  const outcome = { kind, afterMs, reason: cutReason(reason) }
   store.append('settled', { id: subscription.id, offset: task.offset, ...outcome })
 }
 
