@@ -1,266 +1,16 @@
 /** The admin API of the scheduler, used by the console and the command line. */
-import {
-  forOperators,
-  hiddenText,
-  hideQuotes,
-  Applied,
-  countUpTo,
-  requestFields,
-  type ShownBy,
-} from '@settee/boot/internal/api'
+import { Applied, countUpTo, requestFields, withPreconditions } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
-import { statuses, reasonTemplates, type WhyKind } from './statuses.ts'
+import { Edited, FiringDetail, FiringView, JobDetail, JobList } from './admin/views-api.ts'
+import { laggingPartitions, LimitList, Log, missingPartitions } from './admin/views-api.ts'
+import { status, timeRange, Times, Why, WorkerView } from './admin/views-api.ts'
 
+export * from './admin/views-api.ts'
 export { formatTimes, statusLabels } from './statuses.ts'
 
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
-const [numbers, strings, instant] = [v.array(number), v.array(string), v.nullable(number)]
-const status = v.picklist(statuses)
-
-/** Set if the response lacks the firings of partitions that have not answered. */
-const missingPartitions = v.optional(numbers)
-/** Set if partitions do not have the change yet. They get it as soon as they answer. */
-const laggingPartitions = v.optional(numbers)
-
-/** The reason for a delay or failure. `message` is the English text. */
-export const Why = forOperators(
-  v.object({
-    kind: v.picklist(Object.keys(reasonTemplates) as WhyKind[]),
-    values: v.record(string, v.union([string, number])),
-    isPast: boolean,
-    message: string,
-  }),
-  hideQuotes,
-)
-export type Why = ShownBy<typeof Why>
-
-/** A range of scheduled times, or null. With `isCapped` there are more than `count`. */
-const timeRange = v.nullable(
-  v.object({ from: number, to: number, count: number, isCapped: boolean }),
-)
-
-/**
- * A firing on a timeline. If it represents skipped or missed times, `endedAt` is the last of those
- * times.
- */
-export const Mark = v.object({
-  id: number,
-  status,
-  scheduledAt: number,
-  startedAt: instant,
-  endedAt: instant,
-})
-export type Mark = ShownBy<typeof Mark>
-
-export const FiringView = v.object({
-  ...Mark.entries,
-  job: string,
-  /** The scheduled time, or the enqueue id. */
-  key: string,
-  cause: v.picklist(['time', 'call', 'person', 'step']),
-  /** Whether the firing has not ended. A dead firing is still open. */
-  isOpen: boolean,
-  why: v.nullable(Why),
-  /**
-   * `delayMs` is the time from the scheduled time to the first start, and `durationMs` is the time
-   * from the first start to the end. If the start or the end has not happened yet, the value is
-   * measured up to now.
-   */
-  delayMs: number,
-  durationMs: number,
-  /** The number of skipped or missed times; a lower bound if `isCapped` is set. */
-  count: number,
-  isCapped: boolean,
-})
-export type FiringView = ShownBy<typeof FiringView>
-
-export const ShardView = v.object({
-  shard: number,
-  status,
-  why: v.nullable(Why),
-  retryAt: instant,
-  /**
-   * The progress of the shard. Both are 0 if the handler has reported no progress, or if the
-   * progress is no longer stored.
-   */
-  done: number,
-  total: number,
-  /** The last ten attempts. */
-  attempts: v.array(
-    v.object({
-      token: number,
-      worker: string,
-      startedAt: number,
-      endedAt: instant,
-      // prettier-ignore
-      ending: v.picklist(['running', 'succeeded', 'failed', 'hopeless', 'released', 'lost', 'abandoned']),
-      reason: string,
-      traceId: string,
-    }),
-  ),
-})
-export type ShardView = ShownBy<typeof ShardView>
-
-/**
- * A firing with its shards. Of more than 100 shards, only the 100 with the worst status are
- * included.
- */
-export const FiringDetail = v.object({
-  ...FiringView.entries,
-  payload: string,
-  shardCount: number,
-  shards: v.array(ShardView),
-})
-export type FiringDetail = ShownBy<typeof FiringDetail>
-
-export const JobView = v.object({
-  job: string,
-  app: string,
-  /** The option that defines the schedule; `when` is its value. */
-  whenKind: v.picklist(['cron', 'fixedRateMs', 'fixedDelayMs', 'at', 'call']),
-  when: string,
-  timeZone: string,
-  status,
-  why: v.nullable(Why),
-  /**
-   * `since` is when the job entered this status, and `firing` is the firing that causes the status.
-   */
-  since: instant,
-  firing: v.nullable(number),
-  isPaused: boolean,
-  /** Whether an operator's edits override the options in the code. */
-  isEdited: boolean,
-  /** The next scheduled time, which is in the past while the job is late. */
-  nextAt: instant,
-  /** The number of workers that can run the job. */
-  workerCount: number,
-  openCount: number,
-  deadCount: number,
-  last: v.nullable(Mark),
-  /**
-   * `marks` has the worst firing in each sixtieth of `spanMs`. `incident` is the worst firing among
-   * those that ended in that span and the job's last firing, or null if that firing had no problem.
-   */
-  marks: v.array(Mark),
-  incident: v.nullable(FiringView),
-  /**
-   * Firings that ended before this time are no longer stored; null if all firings are still stored.
-   */
-  keptSince: instant,
-  /** The next ten scheduled times. */
-  times: numbers,
-})
-export type JobView = ShownBy<typeof JobView>
-
-export const JobList = v.object({
-  now: number,
-  /**
-   * When the jobs were scanned. With thousands of jobs, the counts and the selection of listed jobs
-   * may be a few seconds old.
-   */
-  countedAt: number,
-  count: number,
-  counts: v.array(v.object({ status, count: number })),
-  workerCount: number,
-  upcoming: v.array(v.object({ job: string, at: number })),
-  items: v.array(JobView),
-  missingPartitions,
-})
-export type JobList = ShownBy<typeof JobList>
-
-export const JobDetail = v.object({
-  ...JobView.entries,
-  now: number,
-  version: number,
-  isDeclared: boolean,
-  /**
-   * `owed` is the range of due times of a paused job. `keepsTimes` is whether resuming the job
-   * catches up on those times by default.
-   */
-  owed: timeRange,
-  keepsTimes: boolean,
-  /**
-   * The options in flag syntax. `inCode` is the declared value if an edit overrides it, else null.
-   */
-  options: v.array(
-    forOperators(
-      v.object({ name: string, value: string, isDefault: boolean, inCode: v.nullable(string) }),
-      (option: { name: string; isDefault: boolean; inCode: string | null }) =>
-        option.name === 'payload'
-          ? {
-              ...option,
-              ...(!option.isDefault && { value: hiddenText }),
-              inCode: option.inCode && hiddenText,
-            }
-          : option,
-    ),
-  ),
-  missingPartitions,
-})
-export type JobDetail = ShownBy<typeof JobDetail>
-
-export const Log = v.object({
-  firing: number,
-  /** Fencing token of the attempt; 0 while there is none. */
-  attempt: number,
-  nextAttempt: v.nullable(number),
-  /** Whether this attempt or a later one may still log more lines. */
-  isLive: boolean,
-  /**
-   * False if nothing was logged or the log is gone. Only the logs of dead runs survive a restart.
-   */
-  isKept: boolean,
-  /**
-   * `goneCount` is how many of the requested lines are no longer stored. `next` is the value to
-   * pass as `from` in the next request.
-   */
-  goneCount: number,
-  next: number,
-  lines: v.array(v.object({ at: number, text: string })),
-})
-export type Log = ShownBy<typeof Log>
-
-export const WorkerView = v.object({
-  worker: string,
-  app: string,
-  state: v.picklist(['ready', 'draining', 'silent', 'away']),
-  runCount: number,
-  concurrency: number,
-  zone: string,
-  labels: string,
-  handlerCount: number,
-  /** The names of the first twenty handlers. */
-  handlers: strings,
-})
-export type WorkerView = ShownBy<typeof WorkerView>
-
-const limitLoad = { usedCount: number, waitingCount: number }
-const maximum = v.nullable(number)
-
-const LimitView = v.object({
-  name: string,
-  concurrency: maximum,
-  perKey: maximum,
-  perSecond: maximum,
-  ...limitLoad,
-  /** The five keys with the longest queues. */
-  keys: v.array(v.object({ key: string, ...limitLoad })),
-})
-export type LimitView = ShownBy<typeof LimitView>
-
-const LimitList = v.object({ count: number, items: v.array(LimitView), missingPartitions })
-export type LimitList = ShownBy<typeof LimitList>
-
-const Times = v.object({ timeZone: string, times: numbers })
-
-/** The result of an edit: the changes, without the text of payloads, and the next ten times. */
-export const Edited = v.object({
-  ...Applied.entries,
-  ...Times.entries,
-  laggingPartitions,
-})
-export type Edited = ShownBy<typeof Edited>
+const [strings, instant] = [v.array(string), v.nullable(number)]
 
 const { text, whole, flag, dryRun, ifVersion } = requestFields
 /** An option as a value or as text; null removes it. The scheduler validates it further. */
@@ -310,6 +60,18 @@ const calendarField = { calendar: text('Name of the calendar.') }
 const firing = v.pipe(whole('Number of the firing.'), v.minValue(1), v.safeInteger())
 const spanMs = v.optional(whole('How far back to search for problems, in ms.'), 3_600_000)
 const statusFilter = v.optional(v.pipe(status, v.description('Show only items with this status.')))
+const skip = v.optional(
+  v.pipe(whole('Number of items to skip, for a later page.'), v.maxValue(2_000_000)),
+)
+const listed = v.optional(
+  v.pipe(
+    text(
+      'The "listed" value of a list of firings; leaves out those that came or died later.',
+      4000,
+    ),
+    v.regex(/^\d+@\d+(,\d+@\d+)*$/, 'must be the "listed" value of a list of firings'),
+  ),
+)
 const countResponse = v.object({ count: number })
 const jobResponse = v.object({ job: string, laggingPartitions })
 
@@ -336,7 +98,7 @@ export const ImportRequest = v.object({
   dryRun,
 })
 
-export const jobApi = defineContract('settee.Job', {
+const contract = defineContract('settee.Job', {
   list: method({
     http: 'GET /jobs',
     summary: 'List jobs with their status and its reason, late and failed ones first.',
@@ -344,6 +106,7 @@ export const jobApi = defineContract('settee.Job', {
       match: v.optional(text('Text that the name of the job or its application must contain.'), ''),
       only: statusFilter,
       limit: countUpTo(500, 50),
+      skip,
       spanMs,
     }),
     response: JobList,
@@ -367,11 +130,15 @@ export const jobApi = defineContract('settee.Job', {
   firings: method({
     http: 'GET /jobs/:job/firings',
     summary: "List a job's firings: open ones first, worst status first, then recently ended ones.",
-    request: v.object({ ...jobField, only: statusFilter, limit: countUpTo(500, 20) }),
+    request: v.object({ ...jobField, only: statusFilter, limit: countUpTo(500, 20), skip }),
     response: v.object({
       count: number,
       /** The number of firings of each status that has any, whatever `only` is. */
       counts: v.optional(v.record(v.string(), number)),
+      /** The number of matching firings that have not ended. */
+      openCount: v.optional(number),
+      /** Limits a later retry or cancel to the firings that were counted here. */
+      listed: v.optional(string),
       keptSince: instant,
       items: v.array(FiringView),
       missingPartitions,
@@ -381,7 +148,7 @@ export const jobApi = defineContract('settee.Job', {
     http: 'GET /jobs/:job/firings/:firing',
     role: 'operator',
     summary: 'Show a firing with its shards and attempts.',
-    request: v.object({ ...jobField, firing }),
+    request: v.object({ ...jobField, firing, skip }),
     response: FiringDetail,
   }),
   log: method({
@@ -403,13 +170,14 @@ export const jobApi = defineContract('settee.Job', {
     request: v.object({
       app: v.optional(text('Show only the workers of this application.')),
       limit: countUpTo(500, 200),
+      skip,
     }),
     response: v.object({ count: number, items: v.array(WorkerView), missingPartitions }),
   }),
   limits: method({
     http: 'GET /limits',
     summary: 'List the limits that steps and jobs are using, the longest queue first.',
-    request: v.object({ limit: countUpTo(500, 50) }),
+    request: v.object({ limit: countUpTo(500, 50), skip }),
     response: LimitList,
   }),
   add: method({
@@ -501,8 +269,9 @@ export const jobApi = defineContract('settee.Job', {
     request: v.strictObject({
       ...jobField,
       firing: v.optional(firing),
-      dead: flag('Cancel all dead firings.'),
+      dead: flag('Cancel all dead firings; with --firing, cancel it only if it is dead.'),
       all: flag('Cancel all firings that have not ended.'),
+      listed,
     }),
     response: countResponse,
   }),
@@ -510,7 +279,7 @@ export const jobApi = defineContract('settee.Job', {
     http: 'POST /jobs/:job/retry',
     summary:
       'Retry the failed shards of one or all dead firings, or run a time missed by a schedule change.',
-    request: v.strictObject({ ...jobField, firing: v.optional(firing) }),
+    request: v.strictObject({ ...jobField, firing: v.optional(firing), listed }),
     response: countResponse,
   }),
   promote: method({
@@ -547,7 +316,14 @@ export const jobApi = defineContract('settee.Job', {
     http: 'GET /calendars',
     summary: 'List the calendars.',
     request: v.object({}),
-    response: v.array(v.object({ calendar: string, exclusionCount: number })),
+    response: v.array(
+      v.object({
+        calendar: string,
+        exclusionCount: number,
+        version: v.optional(number),
+        isUsed: v.optional(boolean),
+      }),
+    ),
   }),
   calendar: method({
     http: 'GET /calendars/:calendar',
@@ -573,4 +349,42 @@ export const jobApi = defineContract('settee.Job', {
     request: v.object(calendarField),
     response: v.object({ calendar: string }),
   }),
+})
+
+const jobOf = (action: { readonly job: string }) => ({ job: action.job, spanMs: 0 })
+const selectVersion = ({ version }: JobDetail): number => version
+const selectIsPaused = ({ isPaused }: JobDetail): boolean => isPaused
+
+/** Unlike the version, this stays the same during a pause. The change log must not get a payload. */
+function selectOptions({ options: all, isEdited }: JobDetail): unknown {
+  const values = all
+    .filter(({ isDefault }) => !isDefault)
+    .map(({ name, value }) => (name === 'payload' ? name : `${name}=${value}`))
+  return { values, isEdited }
+}
+
+export const jobApi = withPreconditions(contract, {
+  add: { read: 'show', request: jobOf, select: selectVersion },
+  edit: { read: 'show', request: jobOf, select: selectVersion },
+  reset: { read: 'show', request: jobOf, select: selectOptions },
+  declare: { read: 'show', request: jobOf, select: selectOptions },
+  pause: { read: 'show', request: jobOf, select: selectIsPaused },
+  resume: { read: 'show', request: jobOf, select: selectIsPaused },
+  replay: { read: 'show', request: jobOf, select: selectVersion },
+  remove: {
+    read: 'show',
+    request: jobOf,
+    select: (view) => [selectOptions(view), view.isDeclared, view.openCount > 0],
+  },
+  setCalendar: {
+    read: 'calendars',
+    select: (all, action) => all.find(({ calendar }) => calendar === action.calendar)?.version,
+  },
+  removeCalendar: {
+    read: 'calendars',
+    select(all, action) {
+      const found = all.find(({ calendar }) => calendar === action.calendar)
+      return found && [found.version ?? 0, found.isUsed ?? false]
+    },
+  },
 })

@@ -1,10 +1,5 @@
 /** `settee job`. */
-import {
-  booleanOption,
-  describeOmitted,
-  formatInstant,
-  paragraphs,
-} from '@settee/boot/internal/cli'
+import { booleanOption, formatInstant, paragraphs } from '@settee/boot/internal/cli'
 import { quoteArgument, quoteName, readInstant, renderKeyChanges } from '@settee/boot/internal/cli'
 import { renderTable, usageError, type Fields, type ModuleCli } from '@settee/boot/internal/cli'
 import type { MethodCommand } from '@settee/boot/internal/cli'
@@ -12,7 +7,13 @@ import { several, writeJsonText } from '@settee/kit/internal'
 import { formatTimes, type jobApi } from './api.ts'
 import { followLog, renderLog } from './cli/log.ts'
 import { importCommand } from './cli/import-jobs.ts'
-import { renderEdited, renderFiring, renderFirings, renderJob } from './cli/render.ts'
+import {
+  describeNextPage,
+  renderEdited,
+  renderFiring,
+  renderFirings,
+  renderJob,
+} from './cli/render.ts'
 import { renderJobs, renderLimits, renderTimes, renderWorkers } from './cli/render.ts'
 
 type Cli = ModuleCli<typeof jobApi.methods>
@@ -22,10 +23,10 @@ const methods: NonNullable<Cli['methods']> = {
   show: { render: renderJob },
   next: { render: renderTimes },
   firings: {
-    render: ({ count, keptSince, items }) =>
+    render: ({ count, keptSince, items }, page) =>
       paragraphs(
         renderFirings(items),
-        describeOmitted(count - items.length, '--only'),
+        describeNextPage(count, items.length, page),
         keptSince !== null && `Firings before ${formatInstant(keptSince)} are no longer kept.`,
       ),
   },

@@ -3,6 +3,9 @@ import { defineMessageCatalog } from '@settee/kit/internal/messages'
 
 export const messageCatalog = defineMessageCatalog({
   'job.notFound': { text: 'there is no job "{name}"', former: ['there is no job {name}'] },
+  'job.moreThanListed': {
+    text: 'nothing was cancelled, because the job has new firings; check them again',
+  },
   'job.firingNotFound': {
     text: 'job "{name}" has no firing {id}, or the firing has ended and is no longer stored',
     former: ['{name} has no firing {id}, or it has ended and is not kept any more'],

@@ -3,6 +3,7 @@
  * may be 200,000 jobs. Worker metrics are labelled by handler.
  */
 import { defineMetrics, type Histogram, type Meter } from '@settee/kit/internal'
+import { isDroppedTime } from './core/ended-lists.ts'
 import { dueAtOf } from './core/history.ts'
 import type { Roster } from './core/roster.ts'
 import type { Firing, ShardRun, State } from './core/state.ts'
@@ -105,7 +106,8 @@ export function measureScheduler(
   )
   const delay = metrics.bind(meter, 'settee_job_delay_seconds')
   return {
-    countFiring: ({ phase, count }) => counters.get(phase)?.add(count),
+    countFiring: (firing) =>
+      counters.get(isDroppedTime(firing) ? 'cancelled' : firing.phase)?.add(firing.count),
     countRun({ phase, stop, attempts, firing }) {
       if (phase !== 'leased' || stop !== '' || attempts.length > 1 || firing.cause === 'step')
         return

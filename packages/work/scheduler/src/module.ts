@@ -178,8 +178,14 @@ export const scheduler: Module = defineModule({
         },
       },
       incidents: shareIncidents(engine, 'job', listIncidents, incidentCombiners),
-      recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>
-        dryRun === true ? null : rest,
+      recordOf: ({
+        payload: _payload,
+        values: _values,
+        except: _except,
+        listed: _listed,
+        dryRun,
+        ...rest
+      }) => (dryRun === true ? null : rest),
       async start() {
         await engine.partitioning.prepare()
         await listener?.start()

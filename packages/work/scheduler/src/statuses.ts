@@ -78,6 +78,7 @@ export const reasonTemplates = {
   nearTimeout: 'more than half of the timeout of {seconds} s has passed',
   timeout: 'the attempt timed out',
   cancelled: 'an operator cancelled it',
+  dropped: 'an operator dropped it when resuming the job',
   replaced: 'a later firing replaced it',
 } as const
 export type WhyKind = keyof typeof reasonTemplates

@@ -16,6 +16,7 @@ import type { Edited, FiringView, Why, WorkerView } from '../src/api.ts'
 import { jobs } from './api.ts'
 import { toneOf } from './jobs-card.tsx'
 import { pageMessages, whyMessages } from './page-messages.ts'
+import { useSkip } from './use-skip.ts'
 import './section.css'
 
 export function StatusLabel({
@@ -107,7 +108,8 @@ export function NextTimes({ timeZone, times }: Pick<Edited, 'timeZone' | 'times'
 
 export function Workers({ app }: { readonly app?: string }): ReactNode {
   const { t } = useMessages(pageMessages)
-  const query = useAnswer(jobs, 'workers', { app, limit: 50 })
+  const { page, pager } = useSkip(50, app)
+  const query = useAnswer(jobs, 'workers', { app, ...page })
   const text = (message: string) => (message === '' ? null : <UserText text={message} lines={3} />)
   const columns: readonly Column<WorkerView>[] = [
     { key: 'worker', title: t('worker'), place: 'lead', render: ({ worker }) => text(worker) },
@@ -134,13 +136,8 @@ export function Workers({ app }: { readonly app?: string }): ReactNode {
         text(handlers.join(', ') + (handlerCount > handlers.length ? ', …' : '')),
     },
   ]
-  const count = query.data ? query.data.count - query.data.items.length : 0
   return (
-    <Panel
-      title={t('workers')}
-      className="figures-below"
-      aside={count > 0 ? t('more', { count }) : undefined}
-    >
+    <Panel title={t('workers')} className="figures-below">
       <Loaded query={query}>
         {({ items }) =>
           items.length === 0 ? (
@@ -155,6 +152,7 @@ export function Workers({ app }: { readonly app?: string }): ReactNode {
           )
         }
       </Loaded>
+      {pager(query.data?.count ?? 0)}
     </Panel>
   )
 }

@@ -42,7 +42,7 @@ export function EditDialog({ view }: { readonly view: JobDetail }): ReactNode {
   const edits = base.options
     .filter(({ name, value }) => texts[name] !== value)
     .map(({ name }) => [name, texts[name]!.trim() || null] as const)
-  const request = { job: base.job, ifVersion: base.version, ...Object.fromEntries(edits) }
+  const request = { job: base.job, ifMatch: base.version, ...Object.fromEntries(edits) }
   const json = JSON.stringify(request)
   const field = (name: string) => (
     <label key={name}>

@@ -18,6 +18,9 @@ import { firingLink, jobLink, jobs } from './api.ts'
 import { toneOf } from './jobs-card.tsx'
 import { pageMessages } from './page-messages.ts'
 import { Action, Reason, StatusLabel } from './components.tsx'
+import { useSkip } from './use-skip.ts'
+
+const shardsPerPage = 100
 
 interface FiringProps {
   readonly firing: FiringDetail
@@ -29,17 +32,23 @@ type Attempt = ShardView['attempts'][number]
 
 export function FiringPage({ fields }: PageProps): ReactNode {
   const { job = '', id = '' } = fields
+  const { page, pager } = useSkip(shardsPerPage, id)
   useTitle(`${job} #${id}`)
   return (
     <>
       <BackLink to={jobLink({ job })}>
         <span className="job-text">{job}</span>
       </BackLink>
-      <Found key={id} query={useAnswer(jobs, 'firing', { job, firing: Number(id) })}>
+      <Found
+        key={id}
+        query={useAnswer(jobs, 'firing', { job, firing: Number(id), skip: page.skip })}
+      >
         {(firing) => (
           <>
             <Head firing={firing} />
-            {firing.shards.length === 0 ? null : <Runs firing={firing} fields={fields} />}
+            {firing.shards.length === 0 ? null : (
+              <Runs firing={firing} fields={fields} pager={pager(firing.shardCount)} />
+            )}
           </>
         )}
       </Found>
@@ -62,8 +71,15 @@ function Head({ firing }: FiringProps): ReactNode {
         <div className="head-row head-row-end">
           {isIncident ? <Action method="retry" {...action} isPrimary /> : null}
           {status === 'deferred' ? <Action method="promote" {...action} /> : null}
-          {firing.isOpen || isIncident ? (
-            <Action method="cancel" {...action} action={t(isIncident ? 'giveUp' : 'cancel')} />
+          {(firing.isOpen || isIncident) && !firing.managedBy ? (
+            // "Discard" must not turn into "Stop" when another operator retries the firing.
+            <Action
+              key={String(isIncident)}
+              method="cancel"
+              {...action}
+              request={{ ...action.request, dead: status === 'dead' }}
+              action={t(isIncident ? 'giveUp' : 'cancel')}
+            />
           ) : null}
         </div>
       </div>
@@ -87,7 +103,11 @@ function Head({ firing }: FiringProps): ReactNode {
   )
 }
 
-function Runs({ firing, fields }: FiringProps & PageProps): ReactNode {
+function Runs({
+  firing,
+  fields,
+  pager,
+}: FiringProps & PageProps & { readonly pager: ReactNode }): ReactNode {
   const { shards } = firing
   // Select the worst shard once, when the page opens, so that the displayed log does not switch to
   // another shard while the user reads it.
@@ -101,6 +121,7 @@ function Runs({ firing, fields }: FiringProps & PageProps): ReactNode {
   return (
     <>
       {shards.length > 1 ? <Shards firing={firing} shard={shard} /> : null}
+      {pager}
       <Attempts firing={firing} shard={shard} />
       {attempt && <LogPanel firing={firing} shard={shard} attempt={attempt} />}
     </>
@@ -109,9 +130,8 @@ function Runs({ firing, fields }: FiringProps & PageProps): ReactNode {
 
 function Shards({ firing, shard }: ShardProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const count = firing.shardCount - firing.shards.length
   return (
-    <Panel title={t('shards')} aside={count > 0 ? t('more', { count }) : undefined}>
+    <Panel title={t('shards')}>
       <div className="job-shards">
         {firing.shards.map((one) => (
           <a

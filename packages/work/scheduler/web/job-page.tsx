@@ -20,19 +20,19 @@ import {
   useMessages,
 } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
-import { Button, Input } from 'antd'
+import { Input } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { FiringView, JobDetail } from '../src/api.ts'
 import { statuses } from '../src/statuses.ts'
 import { firingLink, jobs } from './api.ts'
+import { BulkActions } from './bulk-actions.tsx'
 import { EditDialog } from './edit-dialog.tsx'
 import { MissingPartitions } from './missing-partitions.tsx'
 import { pageMessages } from './page-messages.ts'
 import { Action, NextTimes, Reason, StatusLabel, Workers } from './components.tsx'
 import { JobTimeline, readSpanMs } from './timeline.tsx'
+import { useSkip } from './use-skip.ts'
 
-/** The largest page that the API returns. */
-const maxShownFirings = 500
 const firingStatuses = statuses.filter((one) => !['blocked', 'paused', 'idle'].includes(one))
 
 /** These have a tab even while no firing has them. */
@@ -58,7 +58,9 @@ export function JobPage({ fields: { job = '', span, only } }: PageProps): ReactN
               <ApplicationLink application={view.app} />
               <Actions view={view} />
             </div>
-            <IncidentNotices fits={({ page }) => page === `/jobs/${encodeURIComponent(job)}`} />
+            <IncidentNotices
+              fits={({ page }) => page.split('?')[0] === `/jobs/${encodeURIComponent(job)}`}
+            />
             <MissingPartitions of={view} />
             <div className="panel">
               <JobTimeline
@@ -90,16 +92,7 @@ export function JobPage({ fields: { job = '', span, only } }: PageProps): ReactN
 }
 
 function Actions({ view }: JobProps): ReactNode {
-  const { t } = useMessages(pageMessages)
   const { job } = view
-  const [run, setRun] = useState({ id: '', payload: '', extra: false })
-  // One id per dialog, so that resubmitting after a lost response fires only once.
-  const resetRunForm = () =>
-    setRun({
-      id: `by-hand-${crypto.getRandomValues(new Uint32Array(2)).join('')}`,
-      payload: '',
-      extra: false,
-    })
   const isRemovable = view.openCount === 0 && (!view.isDeclared || view.workerCount === 0)
   const remove = isRemovable && (
     <Action method="remove" request={{ job }} onDone={() => follow(linkTo('/jobs'))} />
@@ -110,34 +103,49 @@ function Actions({ view }: JobProps): ReactNode {
       {view.why?.kind === 'ahead' ? (
         <Action method="replay" request={{ job, from: 'now' }} isPrimary />
       ) : null}
-      <Action method="run" request={{ job, ...run }} onOpen={resetRunForm}>
-        {view.whenKind === 'call' ? null : (
-          <>
-            <p>{t('runExtra')}</p>
-            <label style={{ display: 'flex' }}>
-              <input
-                type="checkbox"
-                checked={run.extra}
-                onChange={() => setRun({ ...run, extra: !run.extra })}
-              />
-              {t('runAnyway')}
-            </label>
-          </>
-        )}
-        {view.isPaused && view.openCount > 0 ? <p>{t('runPaused')}</p> : null}
-        <label>
-          {t('payload')}
-          <Input
-            value={run.payload}
-            onChange={({ target }) => setRun({ ...run, payload: target.value })}
-          />
-        </label>
-      </Action>
+      {view.managedBy ? null : <RunNow view={view} />}
       {view.isPaused ? <Resume view={view} /> : <Action method="pause" request={{ job }} />}
       <EditDialog view={view} />
       {view.isEdited ? <Action method="reset" request={{ job }} /> : null}
       {remove}
     </div>
+  )
+}
+
+const usualRun = { payload: '', extra: false }
+
+function RunNow({ view }: JobProps): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const [run, setRun] = useState(usualRun)
+  return (
+    <Action
+      method="run"
+      request={{ job: view.job, ...run }}
+      isReady={view.whenKind === 'call' || run.extra}
+      onOpen={() => setRun(usualRun)}
+    >
+      {view.whenKind === 'call' ? null : (
+        <>
+          <p>{t('runExtra')}</p>
+          <label style={{ display: 'flex' }}>
+            <input
+              type="checkbox"
+              checked={run.extra}
+              onChange={() => setRun({ ...run, extra: !run.extra })}
+            />
+            {t('runAnyway')}
+          </label>
+        </>
+      )}
+      {view.isPaused && view.openCount > 0 ? <p>{t('runPaused')}</p> : null}
+      <label>
+        {t('payload')}
+        <Input
+          value={run.payload}
+          onChange={({ target }) => setRun({ ...run, payload: target.value })}
+        />
+      </label>
+    </Action>
   )
 }
 
@@ -181,9 +189,9 @@ function Firings(props: JobProps & Record<'only' | 'span', string | undefined>):
   const { job, now } = view
   const { t, format } = useMessages(pageMessages)
   const columns = useColumns(now)
-  const [limit, setLimit] = useState(10)
   const statusFilter = firingStatuses.find((one) => one === props.only)
-  const query = useAnswer(jobs, 'firings', { job, only: statusFilter, limit }, true)
+  const { page, pager } = useSkip(20, statusFilter)
+  const query = useAnswer(jobs, 'firings', { job, only: statusFilter, ...page }, true)
   const counts = query.data?.counts
   const tabs = firingStatuses.filter(
     (one) => usualStatuses.includes(one) || one === statusFilter || counts?.[one] !== undefined,
@@ -215,56 +223,15 @@ function Firings(props: JobProps & Record<'only' | 'span', string | undefined>):
                   rowKey={firingLink}
                 />
               )}
-              {count > limit ? (
-                <div className="pager">
-                  <span className="quiet">{t('more', { count: format.count(count - limit) })}</span>
-                  {limit < maxShownFirings ? (
-                    <Button onClick={() => setLimit(Math.min(5 * limit, maxShownFirings))}>
-                      {t('showMore')}
-                    </Button>
-                  ) : null}
-                </div>
-              ) : (
-                keptSince !== null && (
-                  <p className="quiet">{t('keptSince', { time: format.time(keptSince, now) })}</p>
-                )
+              {keptSince !== null && count <= (page.skip ?? 0) + page.limit && (
+                <p className="quiet">{t('keptSince', { time: format.time(keptSince, now) })}</p>
               )}
+              {pager(count)}
             </>
           )}
         </Loaded>
       </div>
     </Panel>
-  )
-}
-
-function BulkActions({ view: { job, deadCount, openCount } }: JobProps): ReactNode {
-  const { t } = useMessages(pageMessages)
-  return (
-    <>
-      {' '}
-      {deadCount === 0 ? null : (
-        <>
-          <Action
-            method="retry"
-            request={{ job }}
-            action={t('retryAll', { count: deadCount })}
-            isPrimary
-          />
-          <Action
-            method="cancel"
-            request={{ job, dead: true }}
-            action={t('cancelDead', { count: deadCount })}
-          />
-        </>
-      )}
-      {openCount === deadCount ? null : (
-        <Action
-          method="cancel"
-          request={{ job, all: true }}
-          action={t('cancelAll', { count: openCount })}
-        />
-      )}
-    </>
   )
 }
 

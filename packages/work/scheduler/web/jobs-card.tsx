@@ -13,7 +13,7 @@ import type { ReactNode } from 'react'
 import type { JobList } from '../src/api.ts'
 import { hasProblem, type Status } from '../src/statuses.ts'
 import { jobLink, jobs } from './api.ts'
-import { jobMessages } from './messages.ts'
+import { cardMessages } from './card-messages.ts'
 
 const worstJobsQuery = { limit: 4, spanMs: 0 }
 /** The overview shows a warning when a job is late by at least this long. */
@@ -28,7 +28,7 @@ export const delays = {
 }
 
 export function JobsCard(): ReactNode {
-  const { t } = useMessages(jobMessages)
+  const { t } = useMessages(cardMessages)
   const renderList = ({ count, counts, workerCount, items }: JobList) => {
     const problemCount = counts.reduce(
       (sum, one) => sum + (hasProblem(one.status) ? one.count : 0),

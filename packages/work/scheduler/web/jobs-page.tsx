@@ -24,24 +24,24 @@ import { MissingPartitions } from './missing-partitions.tsx'
 import { pageMessages } from './page-messages.ts'
 import { Workers } from './components.tsx'
 import { JobTimeline, readSpanMs } from './timeline.tsx'
+import { jobSnippet } from './snippet.ts'
+import { useSkip } from './use-skip.ts'
 
-const snippet = `const nightly = { cron: '0 2 * * *', timeZone: 'Asia/Shanghai' }
-app.use(schedule('settle', nightly, settle))`
-const maxRows = 200
 /** If the counts are older than this, the page shows when they were taken. */
 const maxCountAgeMs = 2000
 
 export function JobsPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { match = '', span, more } = fields
+  const { match = '', span } = fields
   const statusFilter = statuses.find((one) => one === fields['only'])
+  const { page, pager } = useSkip(50, `${statusFilter} ${match}`)
   const query = useAnswer(
     jobs,
     'list',
     {
       match: match.trim().slice(0, 200),
       only: statusFilter,
-      limit: more ? maxRows : undefined,
+      ...page,
       spanMs: readSpanMs(span),
     },
     true,
@@ -49,16 +49,20 @@ export function JobsPage({ fields }: PageProps): ReactNode {
   return (
     <>
       <PageHead title={t('nav')} hint={t('hint')} />
-      <IncidentNotices fits={({ page }) => page === '/jobs'} />
+      <IncidentNotices fits={({ page }) => page.split('?')[0] === '/jobs'} />
       <MissingPartitions of={query.data} />
       <Loaded query={query}>
         {(list) =>
           list.counts.length === 0 && match === '' && !query.isPlaceholderData ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
-              <CodeSnippet code={snippet} />
+              <CodeSnippet code={jobSnippet} />
             </EmptyState>
           ) : (
-            <Lists list={list} fields={{ match, only: statusFilter, span, more }} />
+            <Lists
+              list={list}
+              fields={{ match, only: statusFilter, span }}
+              pager={pager(list.count)}
+            />
           )
         }
       </Loaded>
@@ -68,7 +72,11 @@ export function JobsPage({ fields }: PageProps): ReactNode {
   )
 }
 
-function Lists({ list, fields }: PageProps & { readonly list: JobList }): ReactNode {
+function Lists({
+  list,
+  fields,
+  pager,
+}: PageProps & { readonly list: JobList; readonly pager: ReactNode }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const { now, items, counts, upcoming, countedAt } = list
   const linkWith = (more: PageProps['fields']) => linkTo('/jobs', { ...fields, ...more })
@@ -82,7 +90,6 @@ function Lists({ list, fields }: PageProps & { readonly list: JobList }): ReactN
   }))
   const remarks = [
     items.length === 0 && t('noJobs'),
-    list.count > items.length && t('more', { count: format.count(list.count - items.length) }),
     now - countedAt > maxCountAgeMs && t('counted', { time: format.time(countedAt, now) }),
   ]
   return (
@@ -116,9 +123,7 @@ function Lists({ list, fields }: PageProps & { readonly list: JobList }): ReactN
           spanMs={readSpanMs(fields['span'])}
           onSpan={(span) => follow(linkWith({ span }), { replace: true })}
         />
-        {list.count > items.length && !fields['more'] ? (
-          <a href={linkWith({ more: 'yes' })}>{t('showMore')}</a>
-        ) : null}
+        {pager}
       </Panel>
     </>
   )

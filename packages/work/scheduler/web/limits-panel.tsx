@@ -5,6 +5,7 @@ import type { Column } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { LimitView } from '../src/api.ts'
 import { jobs } from './api.ts'
+import { useSkip } from './use-skip.ts'
 
 const messages = defineMessages(
   {
@@ -36,8 +37,9 @@ const numbers = ['usedCount', 'waitingCount', 'concurrency', 'perKey', 'perSecon
 
 export function LimitsPanel(): ReactNode {
   const { t } = useMessages(messages)
-  const items = useAnswer(jobs, 'limits', {}).data?.items ?? []
-  if (items.length === 0) return null
+  const { page, pager } = useSkip(50)
+  const { items = [], count = 0 } = useAnswer(jobs, 'limits', page, true).data ?? {}
+  if (count === 0) return null
   const columns: readonly Column<LimitView>[] = [
     {
       key: 'name',
@@ -67,6 +69,7 @@ export function LimitsPanel(): ReactNode {
   return (
     <Panel title={t('limits')} aside={t('hint')}>
       <RecordTable label={t('limits')} columns={columns} rows={items} rowKey={({ name }) => name} />
+      {pager(count)}
     </Panel>
   )
 }

@@ -1,41 +1,12 @@
-/** The job messages that the overview needs. The others are in `page-messages.ts`. */
+/** The messages of incidents, changes and timelines. Those of the pages are in `page-messages.ts`. */
 import { defineMessages, translateCatalog } from '@settee/console/internal/messages'
+import { defineMessageCatalog } from '@settee/kit/internal/messages'
 import { messageCatalog } from '../src/message-catalog.ts'
-import { statusLabels } from '../src/statuses.ts'
+import { cardTexts } from './card-messages.ts'
 
 export const jobMessages = defineMessages(
-  {
-    nav: 'Jobs',
-    workers: 'Workers',
-    amiss: 'With problems',
-    isLate: 'Job "{job}" is {duration} late',
-    ...statusLabels,
-  },
-  {
-    nav: '任务',
-    workers: '执行器',
-    amiss: '异常',
-    isLate: '任务“{job}”已延误 {duration}',
-    dead: '最终失败',
-    blocked: '受阻',
-    late: '延误',
-    retrying: '重试中',
-    long: '运行过久',
-    missed: '已错过',
-    recovered: '重试后成功',
-    wasLong: '耗时过长',
-    wasLate: '延误后完成',
-    skipped: '已跳过',
-    stopping: '停止中',
-    running: '运行中',
-    paused: '已暂停',
-    waiting: '等待中',
-    replaced: '被覆盖',
-    cancelled: '已取消',
-    succeeded: '成功',
-    deferred: '未到时间',
-    idle: '空闲',
-  },
+  cardTexts.en,
+  cardTexts.zh,
   {
     'incident.dead': '任务 {jobs} 有 {count} 次触发最终失败（{reason}）；请排除原因后重试',
     'incident.noWorker':
@@ -100,6 +71,7 @@ export const jobMessages = defineMessages(
   translateCatalog(messageCatalog, {
     'job.notFound': '没有任务“{name}”',
     'job.firingNotFound': '任务“{name}”没有触发 {id}，或该触发已结束且不再保留',
+    'job.moreThanListed': '任务有了新的触发，因此没有取消任何触发；请重新核对',
     'job.timedOut': '处理函数未在任务的 timeoutMs 内结束',
     'job.replaced': '运行已被更新的触发覆盖',
     'job.cancelled': '运维人员取消了运行',
@@ -114,4 +86,23 @@ export const jobMessages = defineMessages(
     'job.abortIgnored':
       '处理函数在中止（{why}）后 {seconds} 秒内未结束，可能仍在运行；请让它响应 run.signal',
   }),
+  // The changes whose message has a count.
+  translateCatalog(
+    defineMessageCatalog({
+      retryOne: { text: 'retried firing {id} of job "{job}"' },
+      cancelOne: { text: 'cancelled firing {id} of job "{job}"' },
+      retry: { text: 'retried {count} firings of job "{job}"' },
+      cancel: { text: 'cancelled {count} firings of job "{job}"' },
+      retrySingle: { text: 'retried 1 firing of job "{job}"' },
+      cancelSingle: { text: 'cancelled 1 firing of job "{job}"' },
+    }),
+    {
+      retryOne: '重试了 {job} 的触发 {id}',
+      cancelOne: '取消了 {job} 的触发 {id}',
+      retry: '重试了 {job} 的 {count} 次触发',
+      cancel: '取消了 {job} 的 {count} 次触发',
+      retrySingle: '重试了 {job} 的 1 次触发',
+      cancelSingle: '取消了 {job} 的 1 次触发',
+    },
+  ),
 )

@@ -1,14 +1,23 @@
 /** The job section of the console: what ran, what is late, and why. */
 import { ScheduleOutlined } from '@ant-design/icons'
-import { latePage, type Section } from '@settee/console/internal/web'
+import { lateMessages, latePage, type Section } from '@settee/console/internal/web'
 import { jobs } from './api.ts'
 import { delays, JobsCard } from './jobs-card.tsx'
-import { jobMessages } from './messages.ts'
 import { partitionModule } from './partitions-module.ts'
+import { cardMessages, cardTexts } from './card-messages.ts'
+import { rephrase } from './rephrase.ts'
 
 export const section: Section = {
   api: jobs,
-  messages: jobMessages,
+  // The overview formats `delays` before the late messages have arrived.
+  messages: Object.assign(
+    lateMessages(
+      { en: cardTexts.en.nav, zh: cardTexts.zh.nav },
+      async () => (await import('./messages.ts')).jobMessages,
+    ),
+    cardMessages,
+  ),
+  rephrase,
   otherModules: [partitionModule],
   icon: <ScheduleOutlined />,
   group: 'work',

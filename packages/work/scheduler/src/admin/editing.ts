@@ -1,7 +1,7 @@
 /** Admin handlers that create, edit and remove jobs and calendars. */
 import type { ApiCall, Difference } from '@settee/boot/internal'
 import { differenceOf } from '@settee/boot/internal/api'
-import { checkOptionNames, hash32, messageOf } from '@settee/kit/internal'
+import { checkOptionNames, messageOf } from '@settee/kit/internal'
 import type { Edited } from '../api.ts'
 import { findDueTimes } from '../core/catch-up.ts'
 import { decodePayload } from '../client/job.ts'
@@ -20,7 +20,7 @@ import { editsOf } from '../server/catalog.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { checkWeekdays } from '../time/cron-weekdays.ts'
 import { checkExclusions } from '../time/timetable.ts'
-import { calendarOf, type Handlers } from './queries.ts'
+import { calendarOf, versionOfCalendar, type Handlers } from './queries.ts'
 import { changesOf, readList, readOptions, writeOptions } from './option-texts.ts'
 import { timesOf } from './views.ts'
 import { formatTimes } from '../statuses.ts'
@@ -152,12 +152,13 @@ async function defineJob(
   const undo: Difference['undo'] =
     version === 0
       ? { method: 'remove', request: { job } }
-      : { method: 'declare', request: { job, values, ifVersion: version + 1 } }
+      : { method: 'declare', request: { job, values } }
   describe({
     message: `${version === 0 ? 'added' : edits === 'reset' ? edits : 'edited'} job "${job}"`,
     ...differenceOf(changes),
     // The change log does not store payloads, so a change of the payload cannot be undone.
-    ...((version === 0 || changes.every(({ key }) => key !== 'payload')) && { undo }),
+    // A job that was enqueued before it was added has firings, so it cannot be removed.
+    ...((version === 0 ? !previous : changes.every(({ key }) => key !== 'payload')) && { undo }),
   })
   return { ...response, version: version + 1 }
 }
@@ -173,9 +174,8 @@ export function calendarEditHandlers({
   state,
   catalog,
 }: Scheduler): Pick<Handlers, 'setCalendar' | 'removeCalendar'> {
-  /** A calendar has no version counter, so a hash of its content is used. */
-  const versionOf = (except?: readonly string[]) =>
-    except ? hash32(except.join(), 0) >>> 0 || 1 : 0
+  const isUsed = (name: string) =>
+    state.jobs.values().some(({ timing }) => timing.calendar === name)
   const buildUndo = (calendar: string, except?: readonly string[]) =>
     except
       ? { method: 'setCalendar', request: { calendar, values: { except } } }
@@ -186,7 +186,7 @@ export function calendarEditHandlers({
       const previous = state.calendars.get(calendar)
       checkName('the name of a calendar', calendar)
       checkExclusions(except)
-      checkVersion(calendar, versionOf(previous), ifVersion)
+      checkVersion(calendar, versionOfCalendar(previous), ifVersion)
       const [oldEntries, newEntries] = [new Set(previous), new Set(except)]
       const [before, after] = [
         oldEntries.difference(newEntries),
@@ -198,14 +198,17 @@ export function calendarEditHandlers({
           ? [{ key: 'except', before: before || null, after: after || null }]
           : []),
       ]
-      if (dryRun) return { version: versionOf(previous), changes }
+      if (dryRun) return { version: versionOfCalendar(previous), changes }
       await catalog.setCalendar(calendar, except)
       describe({
         message: `set calendar "${calendar}"`,
         ...differenceOf(changes),
-        undo: buildUndo(calendar, previous),
+        // A calendar that a job uses cannot be removed.
+        ...((previous ? changes.length > 0 : !isUsed(calendar)) && {
+          undo: buildUndo(calendar, previous),
+        }),
       })
-      return { version: versionOf(except), changes }
+      return { version: versionOfCalendar(except), changes }
     },
     async removeCalendar({ calendar }, { describe }) {
       const previous = calendarOf(state, calendar)

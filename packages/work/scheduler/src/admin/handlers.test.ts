@@ -229,7 +229,7 @@ it('invalid requests are refused before they reach the journal', async () => {
     ['edit', { timeoutMs: 1.5 }, /timeoutMs/],
     ['edit', { ifVersion: 7 }, /reload it/],
     ['run', { job: 'typo' }, /no job "typo"/],
-    ['cancel', {}, /exactly one of/],
+    ['cancel', {}, /or else with --all/],
     ['cancel', { firing: 0 }, /firing/],
     ['retry', { firing: 1e300 }, /firing/],
     ['promote', { firing: 7 }, /no longer stored/],

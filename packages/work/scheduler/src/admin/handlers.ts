@@ -19,6 +19,7 @@ import type { Scheduler } from '../server/scheduler.ts'
 import { timetableOf } from '../time/timetable.ts'
 import { checkPayloadParses, calendarEditHandlers, jobEditHandlers } from './editing.ts'
 import { listLimits } from './limit-views.ts'
+import { findListedIds } from './listed-firings.ts'
 import { firingOf, otherQueries, firingQueries, jobQueries, type Handlers } from './queries.ts'
 import { timelineOf } from './timeline.ts'
 import { Views } from './views.ts'
@@ -28,6 +29,7 @@ import type { JobMonitor } from './monitor.ts'
 /** The response to a replay counts at most this many scheduled times. */
 const maxCountedTimes = 1000
 const maxAwaitedStubs = 1000
+const maxCommandsPerFlush = 1000
 
 export function createHandlers(scheduler: Scheduler, monitor: JobMonitor): Handlers {
   return {
@@ -37,8 +39,9 @@ export function createHandlers(scheduler: Scheduler, monitor: JobMonitor): Handl
     ...jobEditHandlers(scheduler),
     ...calendarEditHandlers(scheduler),
     ...jobActions(scheduler),
-    ...firingActions(scheduler, monitor),
-    limits: ({ limit }) => listLimits(scheduler.permits.owner!, limit),
+    ...runAction(scheduler, monitor),
+    ...firingActions(scheduler),
+    limits: ({ limit, skip }) => listLimits(scheduler.permits.owner!, limit, skip),
     timeline: (key) => timelineOf(scheduler, new Views(scheduler, monitor), key),
   }
 }
@@ -46,19 +49,16 @@ export function createHandlers(scheduler: Scheduler, monitor: JobMonitor): Handl
 function jobActions(scheduler: Scheduler): Pick<Handlers, 'pause' | 'resume' | 'replay'> {
   const { catalog } = scheduler
   const pauseStateOf = (job: string) => (catalog.jobOf(job).isPaused ? 'paused' : 'active')
-  const describePauseChange = (job: string, before: string, after: string, method: string) => ({
-    before,
-    after,
-    ...(before !== after && { undo: { method, request: { job } } }),
-  })
   return {
     async pause({ job }, { describe }) {
       const before = pauseStateOf(job)
       await catalog.pause(job)
-      describe({
-        message: `paused job "${job}"`,
-        ...describePauseChange(job, before, 'paused', 'resume'),
-      })
+      const undo = { method: 'resume', request: { job }, ...findExpiry(scheduler, job) }
+      describe(
+        before === 'paused'
+          ? { message: `job "${job}" was already paused` }
+          : { message: `paused job "${job}"`, before, after: 'paused', undo },
+      )
       return { job }
     },
     async resume({ job, ...request }, { describe }) {
@@ -69,10 +69,13 @@ function jobActions(scheduler: Scheduler): Pick<Handlers, 'pause' | 'resume' | '
       const shouldCatchUp = request.catchUp || (!request.drop && keepsTimes(catalog.jobOf(job)))
       const times = await catalog.resume(job, shouldCatchUp)
       const after = times.dropped ? `active; dropped ${formatTimes(times.dropped)}` : 'active'
-      describe({
-        message: `resumed job "${job}"`,
-        ...describePauseChange(job, before, after, 'pause'),
-      })
+      // A new pause brings back neither the dropped times nor those that have fired.
+      const undo = !times.dropped && !times.caughtUp && { method: 'pause', request: { job } }
+      describe(
+        before === 'active'
+          ? { message: `job "${job}" was not paused` }
+          : { message: `resumed job "${job}"`, before, after, ...(undo && { undo }) },
+      )
       return { job, wasPaused: before === 'paused', ...times }
     },
     async replay({ dryRun, ...request }, { describe }) {
@@ -98,6 +101,14 @@ function jobActions(scheduler: Scheduler): Pick<Handlers, 'pause' | 'resume' | '
       return { count: times.length, missedCount, isCapped, catchUp: job.policy.catchUp }
     },
   }
+}
+
+/** Once a paused job has missed a time, an operator must decide about it, which a revert cannot. */
+function findExpiry({ catalog }: Scheduler, name: string): { expiresAt?: number } {
+  const job = catalog.jobOf(name)
+  const timetable = !keepsTimes(job) && hasSchedule(job.timing) && catalog.timetableOf(job)
+  const expiresAt = timetable ? timetable.next(job.cursor) : Infinity
+  return expiresAt === Infinity ? {} : { expiresAt }
 }
 
 /** Only the operator knows whether the pause was meant to leave these times out. */
@@ -141,10 +152,7 @@ function parsePastTime(text: string, now: number): number {
   throw badOption(`from must be between 1970 and now, not "${text}"`)
 }
 
-function firingActions(
-  scheduler: Scheduler,
-  monitor: JobMonitor,
-): Pick<Handlers, 'run' | 'cancel' | 'retry' | 'promote'> {
+function runAction(scheduler: Scheduler, monitor: JobMonitor): Pick<Handlers, 'run'> {
   const { state, catalog, roster } = scheduler
   return {
     async run({ job, payload, extra, id: givenId }, { describe }) {
@@ -183,29 +191,41 @@ function firingActions(
         ...(isDuplicate && { isDuplicate }),
       }
     },
-    async cancel({ job, firing, dead, all }, { describe }) {
+  }
+}
+
+function firingActions(scheduler: Scheduler): Pick<Handlers, 'cancel' | 'retry' | 'promote'> {
+  const { catalog } = scheduler
+  return {
+    async cancel({ job, firing, dead, all, listed }, { describe }) {
       const isForOne = firing !== undefined && !dead && !all
       if (isForOne && (await scheduler.eviction.giveUp(catalog.jobOf(job), firing))) {
         describe({ message: `gave up firing ${firing} of job "${job}", whose row is lost` })
         return { count: 1 }
       }
       checkNotManaged(job)
-      if ([firing, dead, all].filter(Boolean).length !== 1) {
-        throw badOption(
-          'choose the firings to cancel with exactly one of --firing, --dead and --all',
-        )
+      if (all === (firing !== undefined || dead)) {
+        throw badOption('choose the firings to cancel with --firing or --dead, or else with --all')
       }
-      const { count, what } = await applyToFirings(scheduler, 'cancel', job, firing, dead)
+      const { count, what } = await applyToFirings(scheduler, 'cancel', job, {
+        firing,
+        dead,
+        listed,
+      })
       describe({ message: `cancelled ${what}` })
       return { count }
     },
-    async retry({ job, firing }, { describe }) {
-      const { count, what } = await applyToFirings(scheduler, 'retry', job, firing)
+    async retry({ job, firing, listed }, { describe }) {
+      const { count, what } = await applyToFirings(scheduler, 'retry', job, {
+        firing,
+        dead: true,
+        listed,
+      })
       describe({ message: `retried ${what}` })
       return { count }
     },
     async promote({ job, firing }, { describe }) {
-      const { count, what } = await applyToFirings(scheduler, 'due', job, firing)
+      const { count, what } = await applyToFirings(scheduler, 'due', job, { firing })
       describe({ message: `started ${what} early` })
       return { count }
     },
@@ -233,16 +253,21 @@ function checkNotManaged(job: string): void {
     )
 }
 
+interface FiringSelection {
+  readonly firing?: number | undefined
+  readonly dead?: boolean
+  readonly listed?: string | undefined
+}
+
 /**
- * Validates the job and the firing first, so that no unknown name or id reaches the journal. An
- * `id` of 0 means all firings of the job.
+ * Validates the job and the firing first, so that no unknown name or id reaches the journal. Without
+ * a firing, it selects all that are `listed`, or else all firings of the job.
  */
 async function applyToFirings(
   scheduler: Scheduler,
   kind: 'cancel' | 'retry' | 'due',
   name: string,
-  id = 0,
-  isDeadOnly = false,
+  { firing: id = 0, dead: isDeadOnly = false, listed }: FiringSelection,
 ): Promise<{ count: number; what: string }> {
   const { state, catalog, writer, missedTimes, eviction } = scheduler
   const job = catalog.jobOf(name)
@@ -253,10 +278,17 @@ async function applyToFirings(
   }
   if (id !== 0) await eviction.recallById(job, id)
   const firing = id === 0 ? undefined : firingOf(state, job, id)
-  const retry = { job: name, firing: id }
-  const contents = { retry, cancel: { ...retry, isDeadOnly }, due: { firing: id } }
-  const count = await writer.submit(kind, contents[kind])
-  if (kind === 'cancel' && id === 0) await endCancelledStubs(scheduler, job)
+  const ids = id === 0 && listed ? findListedIds(scheduler, job, listed, isDeadOnly) : [id]
+  const submit = (one: number): Promise<number> => {
+    const retry = { job: name, firing: one }
+    const contents = { retry, cancel: { ...retry, isDeadOnly }, due: { firing: one } }
+    return writer.submit(kind, contents[kind])
+  }
+  let count = 0
+  for (let from = 0; from < ids.length; from += maxCommandsPerFlush)
+    for (const one of await Promise.all(ids.slice(from, from + maxCommandsPerFlush).map(submit)))
+      count += one
+  if (kind === 'cancel' && ids[0] === 0) await endCancelledStubs(scheduler, job)
   if (firing && count === 0)
     throw refusalError(`nothing was done, because firing ${id} of job "${name}" is ${firing.phase}`)
   return { count, what: `${firing ? `firing ${id}` : several(count, 'firing')} of job "${name}"` }

@@ -1,6 +1,6 @@
 /**
  * Scans jobs and their open firings in slices, so that scheduling continues in between. The scan
- * sorts nothing, and keeps at most 500 items of each status.
+ * sorts nothing, and keeps a limited number of items of each status.
  */
 import type { Firing, Job } from '../core/state.ts'
 import { managerOf } from '../protocol/job-name.ts'
@@ -16,11 +16,17 @@ export interface Row {
 
 /** How many jobs and runs are scanned without yielding. */
 export const sliceLength = 2000
-const maxItemsPerStatus = 500
+/** The number of items of each status that a scan keeps by default. */
+export const usualDepth = 500
 const maxUpcoming = 8
 
 class StatusBuckets<Item> {
   readonly #buckets = new Map(statuses.map((one) => [one, { count: 0, items: [] as Item[] }]))
+  readonly #depth: number
+
+  constructor(depth: number) {
+    this.#depth = depth
+  }
 
   /**
    * Counts one item. Returns the list to which the caller should add the item, or undefined if that
@@ -28,7 +34,7 @@ class StatusBuckets<Item> {
    */
   count(status: Status): Item[] | undefined {
     const bucket = this.#buckets.get(status)!
-    return ++bucket.count <= maxItemsPerStatus ? bucket.items : undefined
+    return ++bucket.count <= this.#depth ? bucket.items : undefined
   }
 
   /** Counts items that are not kept. */
@@ -48,13 +54,18 @@ class StatusBuckets<Item> {
 }
 
 export class JobScan {
-  readonly jobs = new StatusBuckets<Row>()
-  readonly firings = new StatusBuckets<Firing>()
+  readonly jobs: StatusBuckets<Row>
+  readonly firings: StatusBuckets<Firing>
   readonly upcoming: { readonly job: string; readonly at: number }[] = []
   readonly at: number
+  /** The id of the newest firing when the scan began. */
+  readonly lastFiringId: number
   readonly #scheduler: Scheduler
 
-  constructor(scheduler: Scheduler) {
+  constructor(scheduler: Scheduler, depth = usualDepth) {
+    this.jobs = new StatusBuckets(depth)
+    this.firings = new StatusBuckets(depth)
+    this.lastFiringId = scheduler.state.lastFiringId
     this.#scheduler = scheduler
     this.at = scheduler.now
   }

@@ -5,12 +5,12 @@ import type { LimitOwner } from '../server/permits/limit-owner.ts'
 
 const maxKeys = 5
 
-export function listLimits(owner: LimitOwner, maxCount: number): LimitList {
+export function listLimits(owner: LimitOwner, maxCount: number, skip = 0): LimitList {
   const queues = [...owner.arbiter.queues.values()].sort(compareLoad)
   const missingPartitions = owner.listMissing()
   return {
     count: queues.length,
-    items: queues.slice(0, maxCount).map(viewOf),
+    items: queues.slice(skip, skip + maxCount).map(viewOf),
     ...(missingPartitions.length > 0 && { missingPartitions }),
   }
 }

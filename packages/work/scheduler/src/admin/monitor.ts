@@ -302,7 +302,7 @@ export class JobMonitor {
         message:
           `job "${name}" did not fire for ${time}, because ${cause}; run that time ` +
           `with "settee job retry ${name} --firing ${id}", or dismiss it with "settee job cancel ${name} --firing ${id}"`,
-        since: now,
+        since: Math.min(scheduledAt, now),
         page: pageOf(name, id),
       }
     })
@@ -329,7 +329,17 @@ export class JobMonitor {
     const reason = problem === undefined ? why.message : `${why.message} (${problem})`
     const message = `${subject} cannot run: ${reason}; ${remedies[kind]!.replace('NAME', job.name)}`
     const values = { jobs, ...why.values, ...(problem !== undefined && { problem }) }
-    return { id, kind, values, message, since: this.#scheduler.now, page }
+    return {
+      id,
+      kind,
+      values,
+      message,
+      since: this.#scheduler.now,
+      page:
+        jobCount > 1 && problemKind === 'unserved'
+          ? `${page}?match=${encodeURIComponent(job.policy.app)}`
+          : page,
+    }
   }
 }
 
@@ -351,7 +361,7 @@ function describeDead(
 ): Omit<ModuleIncident, 'id' | 'since'> {
   const { jobs, subject, page } = nameJobs(name, jobCount)
   const message = `${several(count, 'firing')} of ${subject} failed permanently (${reason}); fix the cause, then run "settee job retry"`
-  return { kind: 'dead', values: { jobs, count, reason }, message, page }
+  return { kind: 'dead', values: { jobs, count, reason }, message, page: `${page}?only=dead` }
 }
 
 /** The number of jobs is a lower bound, because each partition names only its first one. */

@@ -1,7 +1,7 @@
 /** Read-only admin handlers. Long queries yield, so that scheduling continues. */
 import { setImmediate as turn } from 'node:timers/promises'
 import type { AdminHandlers } from '@settee/boot/internal'
-import { oneLine } from '@settee/kit/internal'
+import { hash32, oneLine } from '@settee/kit/internal'
 import type { jobApi, JobDetail, JobView, WorkerView } from '../api.ts'
 import { keepsTimes, findDueTimes } from '../core/catch-up.ts'
 import { readLog, type StoredLog } from '../core/failure-log.ts'
@@ -21,7 +21,8 @@ import { messageCatalog } from '../message-catalog.ts'
 import { editsOf } from '../server/catalog.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { managerOf } from '../protocol/job-name.ts'
-import { JobScan, type Row } from './job-scan.ts'
+import { JobScan, usualDepth, type Row } from './job-scan.ts'
+import { formatListed } from './listed-firings.ts'
 import { readOptions, writeOptions } from './option-texts.ts'
 import { statusOfRun } from './status.ts'
 import { timesOf, Views } from './views.ts'
@@ -45,14 +46,16 @@ const rowsPerYield = 5
 const maxShownShards = 100
 const maxNamedHandlers = 20
 
-export type CachedScan = (target: Job | string) => Promise<JobScan>
+/** @param depth the number of items that the caller needs. A scan for a late page is not cached. */
+export type CachedScan = (target: Job | string, depth?: number) => Promise<JobScan>
 
 export function createCachedScan(scheduler: Scheduler): CachedScan {
   const cache = new Map<Job | string, { scan: JobScan; untilMs: number }>()
-  return async (target) => {
+  return async (target, depth = 0) => {
+    const isUsual = depth <= usualDepth
     for (const [key, { untilMs }] of cache) if (untilMs <= scheduler.steadyMs) cache.delete(key)
-    if (cache.has(target)) return cache.get(target)!.scan
-    const scan = new JobScan(scheduler)
+    if (isUsual && cache.has(target)) return cache.get(target)!.scan
+    const scan = new JobScan(scheduler, Math.max(depth, usualDepth))
     const slices =
       typeof target === 'string'
         ? scan.run(
@@ -62,7 +65,7 @@ export function createCachedScan(scheduler: Scheduler): CachedScan {
         : scan.run([target], () => true)
     let untilMs = scheduler.steadyMs
     for (; !slices.next().done; untilMs += cacheMsPerSlice) await turn()
-    if (cache.size < maxCachedScans) cache.set(target, { scan, untilMs })
+    if (isUsual && cache.size < maxCachedScans) cache.set(target, { scan, untilMs })
     return scan
   }
 }
@@ -74,15 +77,17 @@ export function jobQueries(
   const { state, catalog, roster } = scheduler
   const scanCached = createCachedScan(scheduler)
   return {
-    async list({ match, only: statusFilter, limit, spanMs }) {
-      const scan = (match === '' && monitor.scan) || (await scanCached(match))
+    async list({ match, only: statusFilter, limit, skip = 0, spanMs }) {
+      const end = skip + limit
+      const scan =
+        (match === '' && end <= usualDepth && monitor.scan) || (await scanCached(match, end))
       const { jobs, upcoming, at } = scan
       const { count, items: matchingRows } = jobs.of(statusFilter)
       const views = new Views(scheduler, monitor)
       const rows =
         match === '' && !statusFilter ? listProblemsFirst(state, views, scan) : matchingRows
       const items = []
-      for (const row of rows.slice(0, limit)) {
+      for (const row of rows.slice(skip, end)) {
         if (state.jobs.get(row.job.name) !== row.job) continue
         if (items.push(views.job(row, spanMs)) % rowsPerYield === 0) await turn()
       }
@@ -107,33 +112,49 @@ export function jobQueries(
         now: views.now,
         version: job.version,
         isDeclared: job.declared !== '',
+        ...describeManager(job),
         owed: timetable ? findDueTimes(job, timetable, views.now) : null,
         keepsTimes: keepsTimes(job) || job.policy.catchUp === 'ask',
         options: optionsOf(job),
       }
     },
-    async firings({ only: statusFilter, limit, ...request }) {
-      const job = catalog.jobOf(request.job)
-      const scan = await scanCached(job)
-      const openFirings = scan.firings.of(statusFilter)
-      const views = new Views(scheduler, monitor)
-      const allEnded = endedFiringsOf(state, job)
-      const matchesFilter = (one: Firing) =>
-        statusFilter === undefined || views.status(one) === statusFilter
-      const endedFirings = allEnded.filter(matchesFilter).reverse()
-      const resident = openFirings.items.filter(matchesFilter)
-      const hasDeferred = (statusFilter ?? 'deferred') === 'deferred'
-      const evicted = await listEvicted(scheduler, job, hasDeferred ? limit - resident.length : 0)
-      const items = withoutRepeats([...resident, ...evicted, ...endedFirings])
-        .slice(0, limit)
-        .map((one) => views.firing(one))
-      return {
-        count: openFirings.count + endedFirings.length,
-        counts: countFirings(scan, allEnded, views),
-        keptSince: views.keptSince(job, allEnded),
-        items,
-      }
+    firings: async ({ job: name, ...page }) => {
+      const job = catalog.jobOf(name)
+      const scan = await scanCached(job, (page.skip ?? 0) + page.limit)
+      return listFirings(scheduler, new Views(scheduler, monitor), { job, scan }, page)
     },
+  }
+}
+
+function describeManager({ name }: Job): Pick<JobDetail, 'managedBy'> {
+  const managedBy = managerOf(name)
+  return managedBy ? { managedBy } : {}
+}
+
+async function listFirings(
+  scheduler: Scheduler,
+  views: Views,
+  { job, scan }: { readonly job: Job; readonly scan: JobScan },
+  { only, limit, skip = 0 }: Omit<Parameters<Handlers['firings']>[0], 'job'>,
+): Promise<Awaited<ReturnType<Handlers['firings']>>> {
+  const end = skip + limit
+  const openFirings = scan.firings.of(only)
+  const allEnded = endedFiringsOf(scheduler.state, job)
+  const matchesFilter = (one: Firing) => only === undefined || views.status(one) === only
+  const endedFirings = allEnded.filter(matchesFilter).reverse()
+  const resident = openFirings.items.filter(matchesFilter)
+  const hasDeferred = (only ?? 'deferred') === 'deferred'
+  const evicted = await listEvicted(scheduler, job, hasDeferred ? end - resident.length : 0)
+  const items = withoutRepeats([...resident, ...evicted, ...endedFirings])
+    .slice(skip, end)
+    .map((one) => views.firing(one))
+  return {
+    count: openFirings.count + endedFirings.length,
+    openCount: openFirings.count,
+    listed: formatListed(scan),
+    counts: countFirings(scan, allEnded, views),
+    keptSince: views.keptSince(job, allEnded),
+    items,
   }
 }
 
@@ -226,18 +247,19 @@ export function firingQueries(
 ): Pick<Handlers, 'firing' | 'log'> {
   const { state, catalog } = scheduler
   return {
-    async firing(request) {
+    async firing({ skip = 0, ...request }) {
       const firing = await peekFiring(scheduler, catalog.jobOf(request.job), request.firing)
       const views = new Views(scheduler, monitor)
       const runsByStatus = Map.groupBy(firing.runs, (run) => statusOfRun(state, run, views.now))
       const shards = statuses
         .flatMap((status) => runsByStatus.get(status) ?? [])
-        .slice(0, maxShownShards)
+        .slice(skip, skip + maxShownShards)
         .sort((one, other) => one.shard - other.shard)
         .map((run) => views.shard(run))
       return {
         ...views.firing(firing),
         payload: firing.payload,
+        ...describeManager(firing.job),
         shardCount: firing.runs.length,
         shards,
       }
@@ -344,16 +366,21 @@ export function otherQueries(
           : Math.max(job?.cursor ?? 0, scheduler.now)
       return { timeZone: timing.timeZone, times: timesOf(state, timing, after, limit) }
     },
-    workers({ app, limit }) {
+    workers({ app, ...page }) {
       const members = [...roster.members.values()].filter(
         ({ profile }) => app === undefined || profile?.app === app,
       )
-      return listWorkers(members.slice(0, limit).map(toWorkerView), members.length)
+      return listWorkers(members.map(toWorkerView), page)
     },
-    calendars: () =>
-      [...state.calendars.keys()]
-        .sort()
-        .map((calendar) => ({ calendar, exclusionCount: calendarOf(state, calendar).length })),
+    calendars() {
+      const used = new Set(state.jobs.values().map(({ timing }) => timing.calendar))
+      return [...state.calendars.keys()].sort().map((calendar) => ({
+        calendar,
+        exclusionCount: calendarOf(state, calendar).length,
+        version: versionOfCalendar(calendarOf(state, calendar)),
+        isUsed: used.has(calendar),
+      }))
+    },
     calendar: ({ calendar }) => calendarOf(state, calendar),
   }
 }
@@ -363,12 +390,17 @@ export function calendarOf({ calendars }: State, name: string): readonly string[
   throw notFound(`there is no calendar "${name}"`)
 }
 
+/** A calendar has no version counter, so a hash of its content is used. */
+export function versionOfCalendar(except?: readonly string[]): number {
+  return except ? hash32(except.join(), 0) >>> 0 || 1 : 0
+}
+
 export function listWorkers(
   items: WorkerView[],
-  count: number,
+  { limit, skip = 0 }: { readonly limit: number; readonly skip?: number | undefined },
 ): { count: number; items: WorkerView[] } {
   items.sort((one, other) => (one.app + one.worker < other.app + other.worker ? -1 : 1))
-  return { count, items }
+  return { count: items.length, items: items.slice(skip, skip + limit) }
 }
 
 export function toWorkerView({

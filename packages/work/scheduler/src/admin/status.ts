@@ -3,6 +3,7 @@
  * often for every job and firing, so they must be fast.
  */
 import { oneLine } from '@settee/kit/internal'
+import { isDroppedTime } from '../core/ended-lists.ts'
 import type { Why } from '../api.ts'
 import { lateMs } from '../core/catch-up.ts'
 import { waitsForTurn } from '../core/partitions/ownership.ts'
@@ -38,6 +39,7 @@ const medianCache = new WeakMap<Firing, number>()
 export function statusOf(state: State, firing: Firing, now: number): Status {
   const { phase } = firing
   if (phase === 'queued') return waitingStatusOf(firing, now)
+  if (isDroppedTime(firing)) return 'cancelled'
   if (phase !== 'active' && phase !== 'succeeded') return phase
   let worstStatus: Status = 'succeeded'
   for (const run of firing.runs) {

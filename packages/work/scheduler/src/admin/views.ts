@@ -7,7 +7,7 @@ import { lateMs, maxMissedCount } from '../core/catch-up.ts'
 import { stripLog } from '../core/failure-log.ts'
 import { endedFiringsOf, mayHaveDroppedEnded } from '../core/ended-lists.ts'
 import { hasSchedule, scheduleOptionNames } from '../core/options.ts'
-import { isHeldTime } from '../core/ended-lists.ts'
+import { isDroppedTime, isHeldTime } from '../core/ended-lists.ts'
 import { keyOf, type Firing, type Job, type ShardRun, type State } from '../core/state.ts'
 import type { Timing } from '../core/timing.ts'
 import { displayTimeOf } from '../server/missed-times.ts'
@@ -198,6 +198,7 @@ export class Views {
   #explainFiring(firing: Firing, status: Status): Why | null {
     const { job, phase, runs, stop, scheduledAt, endedAt } = firing
     if (phase === 'skipped') return buildReason('overlap', job, {}, true)
+    if (isDroppedTime(firing)) return buildReason('dropped', job)
     if (isHeldTime(firing)) return buildReason('rescheduled', job)
     if (phase === 'missed')
       return buildReason(this.#monitor.causeOf(job, scheduledAt, endedAt + lateMs), job, {}, true)

@@ -1,6 +1,6 @@
 /** The output of the `settee job` commands that list or show jobs, firings and workers. */
 import type { Shown } from '@settee/boot/internal/api'
-import { describeOmitted, formatAge, formatInstant, formatTable } from '@settee/boot/internal/cli'
+import { formatAge, formatInstant, formatTable } from '@settee/boot/internal/cli'
 import {
   paragraphs,
   quoteName,
@@ -13,7 +13,21 @@ import { statusLabels, formatTimes, type LimitList } from '../api.ts'
 import type { Edited, FiringDetail, FiringView, jobApi, JobDetail, JobList } from '../api.ts'
 import type { JobView } from '../api.ts'
 
-export function renderJobs({ now, count, items }: JobList): string {
+export interface Page {
+  readonly skip?: number | undefined
+}
+
+/** Says how to get the rest of a list. */
+export function describeNextPage(
+  count: number,
+  shownCount: number,
+  { skip = 0 }: Page,
+): string | false {
+  const end = skip + shownCount
+  return count > end && `${count - end} more not shown. For the next page, add --skip ${end}.`
+}
+
+export function renderJobs({ now, count, items }: JobList, page: Page = {}): string {
   const table = renderTable(items, {
     columns: {
       job: (one) => one.job,
@@ -29,7 +43,7 @@ export function renderJobs({ now, count, items }: JobList): string {
       return reason && `${one.job}: ${reason}`
     },
   })
-  return paragraphs(table, describeOmitted(count - items.length, '--match or --only'))
+  return paragraphs(table, describeNextPage(count, items.length, page))
 }
 
 export function renderJob(view: JobDetail): string {
@@ -124,10 +138,10 @@ function renderShard(one: FiringDetail['shards'][number]): string {
   return `${head.filter(Boolean).join(', ')}\n${table}`.trimEnd()
 }
 
-export function renderWorkers({
-  count,
-  items,
-}: Shown<ResponseOf<typeof jobApi.methods.workers>>): string {
+export function renderWorkers(
+  { count, items }: Shown<ResponseOf<typeof jobApi.methods.workers>>,
+  page: Page = {},
+): string {
   const table = renderTable(items, {
     columns: {
       worker: (one) => one.worker,
@@ -140,10 +154,10 @@ export function renderWorkers({
     },
     empty: 'No workers.',
   })
-  return paragraphs(table, describeOmitted(count - items.length, '--app'))
+  return paragraphs(table, describeNextPage(count, items.length, page))
 }
 
-export function renderLimits({ count, items }: LimitList): string {
+export function renderLimits({ count, items }: LimitList, page: Page = {}): string {
   const table = renderTable(items, {
     columns: {
       limit: (one) => one.name,
@@ -157,10 +171,7 @@ export function renderLimits({ count, items }: LimitList): string {
     },
     empty: 'No limit is in use.',
   })
-  return paragraphs(
-    table,
-    count > items.length && `${count - items.length} more not shown. Raise --limit.`,
-  )
+  return paragraphs(table, describeNextPage(count, items.length, page))
 }
 
 function describeSchedule({ whenKind, when, timeZone }: JobView): string {

@@ -120,14 +120,15 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const { job: name, version, times, mustQueue, missedCount, missedFrom, missedTo } = content
     const job = state.jobs.get(name)
     if (job?.version !== version) return 0
-    if (missedTo > job.cursor) {
+    const missed = { phase: 'missed', count: missedCount, endedAt: missedTo } as const
+    // The planner leaves a paused job alone, so these are the times that an operator drops.
+    if (missedTo > job.cursor && job.isPaused) {
+      job.cursor = missedTo
+      recordUnfiredTime(state, job, missedFrom, missed, 'person')
+    } else if (missedTo > job.cursor) {
       job.cursor = job.firedAt = missedTo
       reportMissedTimes(state, job, content)
-      recordUnfiredTime(state, job, missedFrom, {
-        phase: 'missed',
-        count: missedCount,
-        endedAt: missedTo,
-      })
+      recordUnfiredTime(state, job, missedFrom, missed)
     }
     for (const at of times) {
       if (at <= job.cursor) continue
@@ -332,8 +333,9 @@ function recordUnfiredTime(
   job: Job,
   at: number,
   outcome: Pick<Firing, 'phase' | 'count' | 'endedAt'>,
+  cause: Firing['cause'] = 'time',
 ): void {
-  const firing = Object.assign(makeFiring(++state.lastFiringId, job, 'time', at), outcome)
+  const firing = Object.assign(makeFiring(++state.lastFiringId, job, cause, at), outcome)
   addToEnded(state, firing)
   state.notifyFiring(firing)
 }

@@ -76,6 +76,11 @@ export function holdTime({ name, version }: Job, at: number): Content<'fire'> {
   return { job: name, version, times: [], mustQueue: false, missedCount: 0, missedFrom: at, missedTo: at }
 }
 
+/** Returns the command that records the times that an operator drops. The job must still be paused. */
+export function dropTimes(job: Job, { from, to, count }: TimeRange): Content<'fire'> {
+  return { ...holdTime(job, from), missedCount: count, missedTo: to }
+}
+
 /** Returns the commands to write in place of `fire`, so that it drops no time unseen. */
 export function holdUnfiredTimes(
   job: Job,

@@ -79,6 +79,11 @@ export function isHeldTime({ phase, count }: Firing): boolean {
   return phase === 'missed' && count === 0
 }
 
+/** Whether this is the record of the times that an operator has dropped when resuming the job. */
+export function isDroppedTime({ phase, cause }: Firing): boolean {
+  return phase === 'missed' && cause === 'person'
+}
+
 /** Whether a later firing has run, replayed or dismissed a held time. */
 export function resolves(firing: Firing, held: Firing): boolean {
   if (firing.job !== held.job || firing.id <= held.id || firing.phase === 'missed') return false

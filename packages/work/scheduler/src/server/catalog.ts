@@ -4,7 +4,7 @@
  * edits override the declaration until they are reset.
  */
 import { messageOf } from '@settee/kit/internal'
-import { splitDueTimes, type ResumeResult } from '../core/catch-up.ts'
+import { dropTimes, splitDueTimes, type ResumeResult } from '../core/catch-up.ts'
 import { policy as policies, timing as timings, type Content } from '../core/commands.ts'
 import { shortageOf, withFollowUpJobs } from '../core/limits.ts'
 import {
@@ -163,6 +163,7 @@ export class Catalog {
           `cannot determine which times job "${name}" would drop: ${this.unplanned.get(job)}; fix that, or resume it with --catch-up`,
         )
       }
+      if (times.dropped) await writer.submit('fire', dropTimes(job, times.dropped))
       await this.#moveCursor(name, now, false)
     }
     await writer.submit('pause', { job: name, isPaused: false })

@@ -1,6 +1,6 @@
 /** Logs the firings that need the attention of an operator. */
 import type { Logger } from '@settee/kit/internal'
-import { isHeldTime } from '../core/ended-lists.ts'
+import { isDroppedTime, isHeldTime } from '../core/ended-lists.ts'
 import { keyOf, type Firing } from '../core/state.ts'
 
 export function logFiring(log: Logger, firing: Firing): void {
@@ -18,7 +18,7 @@ export function logFiring(log: Logger, firing: Firing): void {
       firing: firing.id,
       time: keyOf(firing),
     })
-  } else if (phase === 'missed') {
+  } else if (phase === 'missed' && !isDroppedTime(firing)) {
     const times = { from: keyOf(firing), to: new Date(firing.endedAt).toISOString() }
     log.warn(
       `scheduled times were missed and will not run, because they are late and the job has catchUp: '${job.policy.catchUp}'${job.policy.catchUpWindowMs > 0 ? ' with a catchUpWindowMs' : ''}`,

@@ -74,6 +74,8 @@ export function mergeFirings(lists: readonly FiringList[], limit: number): Firin
   )
   return {
     count: sumOf(lists, (one) => one.count),
+    openCount: sumOf(lists, (one) => one.openCount ?? 0),
+    listed: lists.flatMap((one) => one.listed ?? []).join(),
     counts: Object.fromEntries(counts.filter(([, count]) => count > 0)),
     keptSince: mergeKeptSince(lists),
     items: [...open, ...ended].slice(0, limit),

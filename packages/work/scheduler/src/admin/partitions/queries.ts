@@ -11,7 +11,12 @@ import type { RequestOf, ResponseOf } from './service.ts'
 export function createQueries(scope: Scope, now: number): Partial<Handlers> {
   const { local, own, client, others, isPlaced } = scope
   return {
-    list: (request, call) => listJobs(scope, request, call),
+    list: (request, call) =>
+      readPage(
+        request,
+        (limit) => listJobs(scope, { ...request, limit, skip: 0 }, call),
+        ({ job }) => job,
+      ),
     async show(request, call) {
       if (!isPlaced(request.job)) return local.show(request, call)
       const { responses, gaps } = await readEach(scope, 'show', request, call)
@@ -19,8 +24,15 @@ export function createQueries(scope: Scope, now: number): Partial<Handlers> {
     },
     async firings(request, call) {
       if (!isPlaced(request.job)) return local.firings(request, call)
-      const { responses, gaps } = await readEach(scope, 'firings', request, call)
-      return { ...mergeFirings(responses, request.limit), ...gaps }
+      return readPage(
+        request,
+        async (limit) => {
+          const first = { ...request, limit, skip: 0 }
+          const { responses, gaps } = await readEach(scope, 'firings', first, call)
+          return { ...mergeFirings(responses, limit), ...gaps }
+        },
+        ({ id }) => id,
+      )
     },
     firing: (request, call) => invokeAtFiring(scope, 'firing', request, call),
     async log(request, call) {
@@ -28,14 +40,14 @@ export function createQueries(scope: Scope, now: number): Partial<Handlers> {
       if (firing === undefined) return local.log(request, call)
       return invokeAtFiring(scope, 'log', { ...request, firing }, call)
     },
-    async workers({ app, limit }) {
+    async workers({ app, ...page }) {
       const busy = await client.askEach('listWorkers', { app, onlyBusy: true }, others)
       const workers = mergeWorkers([
         ...own.listWorkers({ app, onlyBusy: false }),
         ...busy.answers.flatMap(({ response }) => response),
       ])
       return {
-        ...listWorkers(workers.slice(0, limit), workers.length),
+        ...listWorkers(workers, page),
         ...describeGaps(busy.missing),
       }
     },
@@ -53,6 +65,21 @@ export function createQueries(scope: Scope, now: number): Partial<Handlers> {
       return [...mergeTimelines(answers.flatMap(({ response }) => response)), ...gaps]
     },
   }
+}
+
+/**
+ * Partitions select their first items in another order than the merged list has. So a page is what a
+ * longer list has in addition to a shorter one, and no item falls between two pages.
+ */
+async function readPage<List extends { readonly items: readonly unknown[] }>(
+  { limit, skip = 0 }: { readonly limit: number; readonly skip?: number | undefined },
+  readFirst: (count: number) => Promise<List>,
+  keyOf: (item: List['items'][number]) => unknown,
+): Promise<List> {
+  const list = await readFirst(skip + limit)
+  if (skip === 0) return list
+  const earlier = new Set((await readFirst(skip)).items.map(keyOf))
+  return { ...list, items: list.items.filter((item) => !earlier.has(keyOf(item))) }
 }
 
 /** Returns at least one response. */
