@@ -10,7 +10,8 @@ import { xa } from '@settee/xa/postgres'
 import { Pool } from 'pg'
 import { createControlPlane } from '../../src/index.ts'
 import { keepScreenshot, openTestBrowser } from '../support/browser.ts'
-import { act, checkOnChinesePhone, confirmDialog, openDialog } from '../support/operator.ts'
+import { act, checkOnChinesePhone } from '../support/operator.ts'
+import { confirm, openDialog } from '../support/reason-dialog.ts'
 import { Wallet } from '../support/wallet.ts'
 
 async function openConsole(stack: AsyncDisposableStack, argv: string[] = []) {
@@ -71,7 +72,7 @@ test('a repair writes nothing over values that the operator has not seen', async
 
   const dialog = await openDialog(page, 'Erase data')
   await dialog.getByText(/remain in logs, in traces, under Changes and in backups/).waitFor()
-  await confirmDialog(dialog)
+  await confirm(dialog)
   await page.getByText('ann@example.com').first().waitFor({ state: 'hidden' })
   assert.deepEqual(browser.complaints, [])
 })
@@ -178,7 +179,7 @@ test('a prepared XA branch whose application is gone is resolved as its dialog s
   await dialog.getByText('COMMIT PREPARED').first().waitFor()
   await keepScreenshot(page, 'xa-resolve')
   const statement = await dialog.locator('code').innerText()
-  await confirmDialog(dialog)
+  await confirm(dialog)
   await see('Resolved manually')
   await admin.query(statement)
   assert.deepEqual((await admin.query('TABLE entry')).rows, [{ n: 1 }])
