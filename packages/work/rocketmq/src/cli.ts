@@ -4,7 +4,7 @@ import { defineCommand, print, printJson, renderKeyChanges } from '@settee/boot/
 import { usageError, type Command, type ModuleCli } from '@settee/boot/internal/cli'
 import { printable } from '@settee/kit/internal'
 import { cli as queueCli } from '@settee/mq/internal/cli'
-import { accountMethods, type AccountChanges } from './api.ts'
+import { accountsApi, type AccountChanges, type accountMethods } from './api.ts'
 import { readPlainAcl } from './accounts/plain-acl.ts'
 import { describeRights } from './accounts/rights.ts'
 
@@ -44,13 +44,16 @@ const importCommand: Command = defineCommand({
     const { warnings, openStream, ...content } = readPlainAcl(positional)
     const request = { ...content, ...(addresses && { addresses }), replace, dryRun }
     if (openStream !== undefined && !dryRun) {
-      const plan = await client.call(accountMethods.importAccounts, { ...request, dryRun: true })
+      const plan = await client.call(accountsApi.methods.importAccounts, {
+        ...request,
+        dryRun: true,
+      })
       if (plan.changes.some(({ before }) => before !== null))
         throw usageError(
           `nothing was changed: ${openStream} would replace or remove accounts, and its YAML may be cut off; if it is complete, end it with the line "...", or import it from a file`,
         )
     }
-    const response = await client.call(accountMethods.importAccounts, request)
+    const response = await client.call(accountsApi.methods.importAccounts, request)
     const result = { ...response, warnings: [...warnings, ...response.warnings] }
     if (isJson) printJson(result)
     else print(renderChanges(result, dryRun === true))

@@ -121,8 +121,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const job = state.jobs.get(name)
     if (job?.version !== version) return 0
     const missed = { phase: 'missed', count: missedCount, endedAt: missedTo } as const
-    // The planner leaves a paused job alone, so these are the times that an operator drops.
-    if (missedTo > job.cursor && job.isPaused) {
+    // The time 0 marks times that an operator drops; see `dropTimes`.
+    if (missedTo > job.cursor && times[0] === 0) {
       job.cursor = missedTo
       recordUnfiredTime(state, job, missedFrom, missed, 'person')
     } else if (missedTo > job.cursor) {

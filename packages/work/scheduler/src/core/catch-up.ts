@@ -76,9 +76,12 @@ export function holdTime({ name, version }: Job, at: number): Content<'fire'> {
   return { job: name, version, times: [], mustQueue: false, missedCount: 0, missedFrom: at, missedTo: at }
 }
 
-/** Returns the command that records the times that an operator drops. The job must still be paused. */
+/**
+ * Returns the command that records the times that an operator drops. Its mark is the time 0, which
+ * never fires, so release 0.4.0 reads it as missed times. @format
+ */
 export function dropTimes(job: Job, { from, to, count }: TimeRange): Content<'fire'> {
-  return { ...holdTime(job, from), missedCount: count, missedTo: to }
+  return { ...holdTime(job, from), times: [0], missedCount: count, missedTo: to }
 }
 
 /** Returns the commands to write in place of `fire`, so that it drops no time unseen. */
