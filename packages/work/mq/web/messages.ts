@@ -22,19 +22,27 @@ const unitsInChinese = {
   'unit.rocketmq clients': '个 gRPC 客户端',
 }
 
-/** The changes whose message has a count. `{noun}` is a singular or a plural. */
+/** The changes whose message has a count. */
 const bulkChanges = translateCatalog(
   defineMessageCatalog({
-    revive: { text: 'redrove {count} dead {noun} of topic "{topic}" to group "{group}"' },
-    discard: { text: 'discarded {count} dead {noun} of topic "{topic}" for group "{group}"' },
-    commit: { text: 'committed {count} transactional {noun} of topic "{topic}"' },
-    rollback: { text: 'rolled back {count} transactional {noun} of topic "{topic}"' },
+    revive: { text: 'redrove {count} dead letters of topic "{topic}" to group "{group}"' },
+    reviveOne: { text: 'redrove 1 dead letter of topic "{topic}" to group "{group}"' },
+    discard: { text: 'discarded {count} dead letters of topic "{topic}" for group "{group}"' },
+    discardOne: { text: 'discarded 1 dead letter of topic "{topic}" for group "{group}"' },
+    commit: { text: 'committed {count} transactional messages of topic "{topic}"' },
+    commitOne: { text: 'committed 1 transactional message of topic "{topic}"' },
+    rollback: { text: 'rolled back {count} transactional messages of topic "{topic}"' },
+    rollbackOne: { text: 'rolled back 1 transactional message of topic "{topic}"' },
   }),
   {
     revive: '向 {group} 重新投递了 {topic} 的 {count} 条死信',
+    reviveOne: '向 {group} 重新投递了 {topic} 的 1 条死信',
     discard: '丢弃了 {group} 在 {topic} 的 {count} 条死信',
+    discardOne: '丢弃了 {group} 在 {topic} 的 1 条死信',
     commit: '提交了 {topic} 的 {count} 条未提交消息',
+    commitOne: '提交了 {topic} 的 1 条未提交消息',
     rollback: '回滚了 {topic} 的 {count} 条未提交消息',
+    rollbackOne: '回滚了 {topic} 的 1 条未提交消息',
   },
 )
 
