@@ -5,7 +5,7 @@ export const accessMessages = defineMessages(
   {
     nav: 'Access',
     'incident.accessUnused':
-      '“{name}” in {place} of the rule file {file} has matched nothing, so its rule may protect nothing. Correct the file, or accept the name if it is right | {count} names in the rule file {file} have matched nothing, such as “{name}” in {place}, so their rules may protect nothing. Correct the file, or accept the names that are right',
+      '"{name}" in {place} of access/{file} has matched nothing{hint}, so its rule may protect nothing. Correct the file, or choose “Accept” if the name is right | "{name}" in {place} of access/{file} has matched nothing{hint}, so its rule may protect nothing. The file has {count} such names. Correct it, or choose “Accept” for those that are right',
   },
   {
     nav: '访问控制',

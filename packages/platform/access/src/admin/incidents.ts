@@ -77,7 +77,7 @@ function findUnusedIncidents(
     const others =
       rows.length > 1 ? ` The file has ${rows.length} such names; see settee access unused.` : ''
     const message = `${JSON.stringify(name)} in ${place} of access/${file} has matched nothing, so its rule may protect nothing${mistake && `: ${mistake}`}.${others} Correct the file, or if the names are right, run settee access accept-unused ${file}`
-    const values = { file, name, place, count: rows.length }
+    const values = { file, name, place, count: rows.length, hint: mistake && ` (${mistake})` }
     return { id: `accessUnused ${file}`, kind: 'accessUnused', message, values, since, page }
   })
 }
