@@ -140,12 +140,22 @@ export function findDifferences(recorded: unknown, current: unknown, path: strin
     return Object.entries(recorded).flatMap(([field, value]) => {
       const name = field in fields ? field : (renamedFields[field] ?? field)
       if (volatileFields.has(field) && name in fields) return []
+      if (field === 'undo' && isSupersededRevert(value, fields)) return []
       return findDifferences(value, fields[name], `${path}.${field}`)
     })
   }
   if ((convertedValues.get(recorded) ?? recorded) === current || volatilePaths.test(path)) return []
   if (path === executorRunStatus && recorded === 'running' && current === 'long') return []
   return [`${path} was ${JSON.stringify(recorded)} and is ${JSON.stringify(current)}`]
+}
+
+/**
+ * The change log no longer offers a revert that a later change has overtaken. The fixtures have two:
+ * a token that was revoked afterwards, and the first version of settings that were changed again.
+ */
+function isSupersededRevert(undo: unknown, change: Record<string, unknown>): boolean {
+  const method = isObject(undo) ? undo['method'] : undefined
+  return change['isSuperseded'] === true && (method === 'revokeToken' || method === 'revert')
 }
 
 function keyOf(item: { readonly id?: number; readonly name?: string }): string {

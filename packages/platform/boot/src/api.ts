@@ -350,7 +350,6 @@ export const systemApi = defineContract('settee.System', {
       ),
       skip: v.optional(
         wholeNumber('Leave out this many of the newest entries, to see older ones.'),
-        0,
       ),
     }),
     response: v.array(TimelineEntry),

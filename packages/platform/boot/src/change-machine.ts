@@ -66,8 +66,6 @@ export class ChangeMachine implements StateMachine<string, void> {
   readonly changes = new Map<number, StoredChange>()
   lastId = 0
   readonly pendingIds = new Set<number>()
-  /** The id of the newest change that was not refused, by module. */
-  readonly lastIdByModule = new Map<string, number>()
   readonly #maxChanges: number
   #base = origin
   #links: Link[] = []
@@ -118,7 +116,6 @@ export class ChangeMachine implements StateMachine<string, void> {
   load({ base, lines }: ChainExport): void {
     this.changes.clear()
     this.pendingIds.clear()
-    this.lastIdByModule.clear()
     this.lastId = 0
     this.#base = base
     this.#links = []
@@ -178,12 +175,10 @@ export class ChangeMachine implements StateMachine<string, void> {
   }
 
   #update(change: StoredChange): void {
-    const { id, module, outcome, pending } = change
+    const { id, pending } = change
     this.changes.set(id, change)
     if (pending) this.pendingIds.add(id)
     else this.pendingIds.delete(id)
-    if (outcome !== 'refused')
-      this.lastIdByModule.set(module, Math.max(id, this.lastIdByModule.get(module) ?? 0))
   }
 
   #recordBreak(link: number, line: string): void {

@@ -62,8 +62,6 @@ export interface ChangeLog {
   list(limit: number, before?: number): readonly Change[]
   /** Returns the newest change with this request id. @internal */
   findByRequestId(requestId: string): Change | undefined
-  /** Returns the id of a module's newest change that was not refused, or 0. @internal */
-  lastIdOf(module: string): number
   /** @internal */
   listPending(): readonly (Pending & { readonly change: Change })[]
   /** Records the outcome of a pending change, or the later failure of one that was done. @internal */
@@ -147,10 +145,6 @@ export class ReplicatedChangeLog implements ChangeLog {
       (one) => one.requestId === requestId,
     )
     return stored && this.#show(stored)
-  }
-
-  lastIdOf(module: string): number {
-    return this.#machine.lastIdByModule.get(module) ?? 0
   }
 
   listPending(): ReturnType<ChangeLog['listPending']> {

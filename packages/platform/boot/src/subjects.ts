@@ -1,6 +1,6 @@
 /** Reads the current state of what actions change, and finds the changes that can still be reverted. */
 import { isDeepStrictEqual } from 'node:util'
-import { checkValue, isSetteeError } from '@settee/kit/internal'
+import { checkValue, isSetteeError, type AnyMethod } from '@settee/kit/internal'
 import type { Change } from './api.ts'
 import { bootError } from './errors.ts'
 import type { ApiCall, AppContext, RunningModule } from './module.ts'
@@ -40,7 +40,9 @@ export function withCurrentReverts(
   items: readonly Change[],
 ): Promise<readonly Change[]> {
   const responses = new Map<string, Promise<unknown>>()
-  async function isSuperseded({ id, module, undo }: Change): Promise<boolean> {
+  let all: readonly Change[] | undefined
+  async function isSuperseded(change: Change): Promise<boolean> {
+    const { module, undo } = change
     const running = modules.find((one) => one.module.name === module)
     const method = undo && running?.module.api?.methods[undo.method]
     if (!method) return false
@@ -48,8 +50,8 @@ export function withCurrentReverts(
     const { ifMatch, ...request } = undo.request
     const subject = subjectOf(method, request)
     if (subject === undefined) return false
-    // Without recorded values, as in the entries of 0.4.0, any later change may be a conflict.
-    if (ifMatch === undefined) return changes.lastIdOf(module) > id
+    if (ifMatch === undefined)
+      return hasLaterChange((all ??= changes.list(Infinity)), change, method)
     const key = JSON.stringify([module, subject.read, subject.request])
     const response = responses.getOrInsertComputed(key, () => readResponse(running!, subject))
     // A subject that cannot be read may be unchanged. The revert checks it again.
@@ -62,5 +64,23 @@ export function withCurrentReverts(
     items.map(async (change) =>
       (await isSuperseded(change)) ? { ...change, undo: null, isSuperseded: true } : change,
     ),
+  )
+}
+
+/**
+ * For an entry of 0.4.0 or earlier, which has not recorded the state that it left. A later change of
+ * the module conflicts if it names all that the route of the revert names.
+ */
+function hasLaterChange(all: readonly Change[], change: Change, revert: AnyMethod): boolean {
+  const names = Array.from(
+    revert.http!.matchAll(/:(\w+)/g),
+    ([, field]) => change.undo!.request[field!],
+  )
+  return all.some(
+    ({ id, module, outcome, request }) =>
+      id > change.id &&
+      module === change.module &&
+      outcome !== 'refused' &&
+      names.every((name) => Object.values(request).includes(name)),
   )
 }

@@ -81,7 +81,7 @@ export function systemModule({ version = '' }: AppOptions): Module {
             node: nodeOf(ctx),
           }),
           incidents,
-          find: ({ key, skip }) => findTimeline(ctx, key, skip, incidents),
+          find: ({ key, skip = 0 }) => findTimeline(ctx, key, skip, incidents),
           changes: ({ limit, before }) => withCurrentReverts(ctx, ctx.changes.list(limit, before)),
           chain: () => ctx.changes.chain,
           exportChanges: () => ctx.changes.export(),

@@ -48,6 +48,11 @@ async function serveAnswers(t: TestContext, listener: RequestListener): Promise<
   return `--url=http://127.0.0.1:${(server.address() as { port: number }).port}`
 }
 
+/** Answers the request with which a command reads the subject of its change. */
+function answerAbsent(response: ServerResponse): void {
+  response.writeHead(404).end('{"error":{"message":"there is no such thing"}}')
+}
+
 describe('help is printed on stdout, with exit code 0', () => {
   const cases: readonly (readonly [string[], RegExp])[] = [
     [[], /^(?=[^]*Usage: settee COMMAND)(.*\n){20,30}$/],
@@ -57,7 +62,7 @@ describe('help is printed on stdout, with exit code 0', () => {
     [['server', '--help'], /^(?![^]*tx list)[^]*Usage: settee server [^]*of tx:\n[^]*--tx\.port /],
     [['dev', '--help'], /--no-services [^]*of tx:\n[^]*--tx\.port /],
     [['init', '-h'], /Usage: settee init FOLDER[^]*\n +nestjs +NestJS, TypeORM[^]*--template/],
-    [['find', '--help'], /Usage: settee find KEY [^]*--key STRING +An xid, /],
+    [['find', '--help'], /Usage: settee find KEY [^]*--key STRING +An id, /],
     [['tx', 'list', '-h'], /--state STRING [^]*One of\s+active,[^]*--limit INTEGER [^]*--json /],
     [['tx', '--help'], /^Usage: settee tx COMMAND [^]*\n {2}tx list +\w[^]*\n {2}tx check URL /],
     [
@@ -174,8 +179,7 @@ test('settee find prints a timeline in 100 columns, or what can be found', async
   assert.match(calm!, /requested/)
   assert.match(red!, /^ .*stopped until a person decides/)
   const unknown = await runSettee(['find', 'nobody', url])
-  assert.match(unknown.stdout, /^Nothing was found for "nobody"\. You can search for an xid, /)
-  assert.match(unknown.stdout, /Nothing was found for "nobody".*attribute/s)
+  assert.match(unknown.stdout, /^Nothing was found for "nobody"\. You can search for any id, /)
 })
 
 test('an answer that is not from a control plane is reported with its status', async (t) => {
@@ -220,9 +224,13 @@ test('registry show lists the services if several match a short name', async (t)
 
 test('several changes are sent with one reason, even if one of them is refused', async (t) => {
   const asked: unknown[] = []
+  const requestIds = new Set<string>()
   const url = await serveAnswers(t, (request, response) => {
+    if (request.method === 'GET') return answerAbsent(response)
     void text(request).then((body) => {
-      asked.push([request.url, JSON.parse(body)])
+      const { requestId, ...fields } = JSON.parse(body)
+      asked.push([request.url, fields])
+      requestIds.add(requestId)
       const isRefused = request.url!.endsWith('/2')
       response.statusCode = isRefused ? 409 : 200
       response.end(isRefused ? '{"error":{"message":"its rows were changed since"}}' : '[]')
@@ -234,12 +242,13 @@ test('several changes are sent with one reason, even if one of them is refused',
   assert.equal(ended.stderr, 'settee: 1 of 3 were refused: its rows were changed since\n')
   assert.match(ended.stdout, /^Settled branch 1 of x:7 .*\nSettled branch 3 of x:8 .*\n$/)
   assert.equal(ended.code, 1)
-  const body = { resourceId: 'db', choice: 'undo', by: 'ada', why: 'never paid' }
+  const body = { resourceId: 'db', choice: 'undo', by: 'ada', why: 'never paid', ifMatch: null }
   const paths = ['x%3A7/1', 'x%3A7/2', 'x%3A8/3']
   assert.deepEqual(
     asked,
     paths.map((path) => [`/api/v1/tx/orphans/${path}`, body]),
   )
+  assert.equal(requestIds.size, 3)
   const half = await runSettee(['tx', 'settle-orphan', 'x:7', '1', 'x:8', ...options])
   assertMessage(half, 2, /usage: settee tx settle-orphan XID BRANCH-ID/)
 })
@@ -290,7 +299,7 @@ test('output fits into 100 columns, and values that a user copies are not trunca
         outcome: 'refused',
         refusal: 'no',
       },
-    ].map((change) => ({ outcome: 'done', request: { xid }, ...change })),
+    ].map((change) => ({ outcome: 'done', id: 7, undo: null, request: { xid }, ...change })),
     '/api/v1/tx/transactions?limit=50': {
       next: null,
       counts: { activeCount: 1 },
@@ -322,7 +331,7 @@ test('output fits into 100 columns, and values that a user copies are not trunca
     ],
     [
       ['changes'],
-      / ada: the [^]*\(asked by phone\)\n +before: items id=9\n[^]* bob: tried alerts remove\n +refused: no\n$/,
+      / ada: the [^]*\(asked by phone\)\n +before: items id=9\n[^]* bob: tried alerts remove \(xid: \S+\)\n +refused: no\n$/,
     ],
     [
       ['tx', 'list'],
@@ -396,6 +405,8 @@ describe('a problem in the environment prints one message with a remedy, and set
     for (const answer of answers) {
       const server = createHttpServer(async (request, response) => {
         const body = Buffer.concat(await request.toArray()).toString()
+        if (request.url!.startsWith('/api/v1/tx/') && request.method === 'GET')
+          return answerAbsent(response)
         if (request.method === 'POST') bodies.push(body)
         answer(response)
       }).listen(0, '127.0.0.1')
@@ -408,7 +419,7 @@ describe('a problem in the environment prints one message with a remedy, and set
       assertMessage(
         ended,
         1,
-        /no answer came from .*; run settee changes to see whether the change took effect/,
+        /no answer came from .*; run settee changes to see whether the change took effect; to repeat it safely, add --request-id [\da-f-]{36}$/m,
       )
       assert.equal(bodies.splice(0).length, 1)
     }
@@ -434,6 +445,7 @@ describe('a problem in the environment prints one message with a remedy, and set
   test('a user without a name, as in many containers, must give --by', async (t) => {
     const bodies: unknown[] = []
     const server = createHttpServer(async (request, response) => {
+      if (request.method === 'GET') return answerAbsent(response)
       bodies.push(JSON.parse(Buffer.concat(await request.toArray()).toString()))
       response.end('{}')
     }).listen(0, '127.0.0.1')

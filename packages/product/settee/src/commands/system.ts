@@ -53,7 +53,9 @@ export function createSystemCli(
           if (isJson) return runDefault()
           const entries = await client.call(find, request)
           if (entries.length === timelinePageLength)
-            print(`For older entries, add --skip ${Number(request!['skip']) + entries.length}\n`)
+            print(
+              `For older entries, add --skip ${Number(request!['skip'] ?? 0) + entries.length}\n`,
+            )
           printTimeline(String(request!['key']), entries)
         },
       },
