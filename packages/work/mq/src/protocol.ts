@@ -8,7 +8,7 @@ export { badOption, mqError, type MqErrorCode } from './errors.ts'
 export { mqMessages } from './message-catalog.ts'
 export { decompress } from './protocol/compression.ts'
 export { ack, defaultBackoff, defaultMaxAttempts, maxLeaseOrDelayMs } from './protocol/engine.ts'
-export { cutReason, maxReceiveCount, release } from './protocol/engine.ts'
+export { cutReason, maxReasonLength, maxReceiveCount, release } from './protocol/engine.ts'
 export type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from './protocol/engine.ts'
 export { maxListBytes } from './protocol/lenient-message.ts'
 export {

@@ -123,7 +123,8 @@ export const maxReasonLength = 300
 
 /** A reason that is too long ends with an ellipsis. */
 export function cutReason(reason: string): string {
-  return reason.length <= maxReasonLength ? reason : `${reason.slice(0, maxReasonLength - 1)}…`
+  if (reason.length <= maxReasonLength) return reason
+  return `${reason.slice(0, maxReasonLength - 1).toWellFormed()}…`
 }
 /** The longest lease and the longest retry delay, as in RocketMQ. */
 export const maxLeaseOrDelayMs = 12 * 3_600_000

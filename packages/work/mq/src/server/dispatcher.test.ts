@@ -109,12 +109,12 @@ it('scans twice as far each time that all messages were blocked by their order k
   assert.deepEqual([idsOf(await fixture.take({ maxCount: 2 })), fixture.group.cursor], ['ae', 8])
 })
 
-it('a reason is truncated, but not in the middle of a character', async () => {
+it('a reason is truncated with a mark, but not in the middle of a character', async () => {
   const fixture = await startBroker()
   await fixture.send('a')
-  const outcome = { kind: 'dead', afterMs: 0, reason: `a${'💶'.repeat(40_000)}` } as const
+  const outcome = { kind: 'dead', afterMs: 0, reason: '💶'.repeat(40_000) } as const
   await fixture.broker.settle('orders', 'billing', (await fixture.take())[0]!.receipt, outcome)
-  assert.equal(fixture.group.taskAt(0)!.reason, `a${'💶'.repeat(149)}\uFFFD`)
+  assert.equal(fixture.group.taskAt(0)!.reason, `${'💶'.repeat(149)}\uFFFD…`)
 })
 
 it('a damaged message becomes a dead letter that names its file, and its neighbours are delivered', async () => {

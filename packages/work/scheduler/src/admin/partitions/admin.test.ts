@@ -221,3 +221,29 @@ it('a firing says that it waits for the turn of its partition', async () => {
   await pass(500)
   assert.equal((await ask('firing', { job, firing })).why!.kind, 'turn')
 })
+
+it('pages reach every firing, and a bulk action stays within its list', async () => {
+  const { ask, runIn, pass, clusters, idIn } = await open({ maxAttempts: 1 }, () =>
+    Promise.reject(new Error('no funds')),
+  )
+  const ids = []
+  // One partition has more than a scan keeps by default.
+  for (let count = 0; count < 510; count++) ids.push(await idIn(1))
+  const firings = await Promise.all(ids.map((id) => clusters[1]!.call(job, { id })))
+  firings.push(await runIn(0), await runIn(2))
+  while ((await ask('show', { job })).deadCount < firings.length) await pass(1000)
+  const reached = []
+  for (let skip = 0; skip < firings.length; skip += 200)
+    reached.push(...(await ask('firings', { job, skip, limit: 200 })).items.map(({ id }) => id))
+  assert.deepEqual(new Set(reached), new Set(firings))
+
+  const { listed, openCount } = await ask('firings', { job, only: 'dead', limit: 5 })
+  assert.equal(openCount, 512)
+  await pass(1000)
+  await ask('retry', { job, firing: firings[0] })
+  await runIn(2)
+  await pass(2000)
+  assert.deepEqual(await ask('cancel', { job, dead: true, listed }), { count: 511 })
+  assert.deepEqual(await ask('cancel', { job, all: true, listed }), { count: 1 })
+  assert.equal((await ask('show', { job })).deadCount, 1)
+})
