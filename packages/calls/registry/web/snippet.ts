@@ -1,6 +1,5 @@
 /** The example that the empty service list shows. */
-export const serviceSnippet: string = `import { createApp } from '@settee/boot'
-import { defineContract, method, serve } from '@settee/rpc'
+export const serviceSnippet: string = `import { createApp, defineContract, method, serve } from 'settee'
 
 const greeter = defineContract('demo.Greeter', {
   hello: method<string, string>(),

@@ -5,19 +5,14 @@ import { CodeSnippet, EmptyState, useAnswer, useMessages } from '@settee/console
 import type { ReactNode } from 'react'
 import { observe } from './api.ts'
 import { pageMessages } from './page-messages.ts'
-
-const snippet = `import { createApp, schedule } from 'settee'
-
-await createApp({ name: 'reports' })
-  .use(schedule('greet', { cron: '* * * * * *' }, () => console.log('Hello')))
-  .run()`
+import { traceSnippet } from './snippet.ts'
 
 export function NoTraces(): ReactNode {
   const { t } = useMessages(pageMessages)
   const { data } = useAnswer(observe, 'store')
   return (
     <EmptyState title={t('list.emptyTitle')} hint={t('list.emptyHint')}>
-      <CodeSnippet code={snippet} />
+      <CodeSnippet code={traceSnippet} />
       {data === undefined || data.otlpAddress === '' ? null : (
         <>
           <p>{t('list.emptyOtlp')}</p>

@@ -3,6 +3,7 @@
  * time it compares the change log with the real state, and tries the revert. The rows are in
  * `actions/`. `ACTIONS=tx,mq.revive` selects modules or actions.
  */
+// Needs its own process: two rows lower a limit of the module access.
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
 import { createControlPlane } from '../src/index.ts'

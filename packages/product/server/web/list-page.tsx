@@ -22,10 +22,7 @@ import type { ApplicationRow } from '../src/application/api.ts'
 import { applications } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { InstanceCounts, UnreadableNotices } from './status.tsx'
-
-const snippet = `import { createApp } from 'settee'
-
-await createApp({ name: 'stock', version: '1.4.0' }).run()`
+import { applicationSnippet } from './snippet.ts'
 
 export function ListPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
@@ -39,7 +36,7 @@ export function ListPage({ fields }: PageProps): ReactNode {
             {items.length > 0 ? <List all={items} fields={fields} /> : null}
             {items.length + unreadable.length === 0 ? (
               <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
-                <CodeSnippet code={snippet} />
+                <CodeSnippet code={applicationSnippet} />
               </EmptyState>
             ) : null}
           </>

@@ -16,6 +16,11 @@ for (const [folder, path, expected] of [
   ['transactions/tx', 'registry/services', /shop\.Order/],
   ['work/mq', 'mq/lag', /"acknowledgedTotal":1/],
   ['work/scheduler', 'job/jobs', /"job":"settle".*"workerCount":1/],
+  ['calls/registry', 'registry/services', /demo\.Greeter/],
+  ['work/saga', 'saga/definitions', /"saga":"deliver/],
+  ['work/workflow', 'workflow/definitions', /"workflow":"welcome/],
+  ['platform/observe', 'observe/traces', /"service":"reports"/],
+  ['product/server', 'application/applications', /"stock"/],
 ] as const) {
   test(`the example of ${folder} runs`, async (t) => {
     const [code] = Object.values<string>(await import(join(packages, folder, 'web/snippet.ts')))

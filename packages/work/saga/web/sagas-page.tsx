@@ -7,12 +7,15 @@ import { groups, type SagaView } from '../src/api.ts'
 import { sagas } from './api.ts'
 import { Findings, Graph } from './graph.tsx'
 import { pageMessages } from './page-messages.ts'
+import { sagaSnippet } from './snippet.ts'
 
-const snippet = `const deliver = defineSaga<Order>('deliver')
-  .step('parcel', { run: pack, compensate: unpack })
-  .waitFor('courier', pickedUp)
-app.use(orchestrate(deliver))`
-const kind: KindView = { name: 'saga', api: sagas, messages: pageMessages, groups, snippet }
+const kind: KindView = {
+  name: 'saga',
+  api: sagas,
+  messages: pageMessages,
+  groups,
+  snippet: sagaSnippet,
+}
 
 /** The id of an archived saga may have been used again, so its link also has its start. */
 const pageOf = ({ saga, id, isArchived, startedAt }: SagaView) =>

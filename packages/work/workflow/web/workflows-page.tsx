@@ -8,22 +8,15 @@ import { linkToWorkflow, workflows } from './api.ts'
 import { BulkActions, RowChoice, type Selection } from './bulk-actions.tsx'
 import { workflowMessages } from './messages.ts'
 import { StartDialog } from './start-dialog.tsx'
+import { workflowSnippet } from './snippet.ts'
 import './section.css'
-
-const snippet = `const renewal = defineWorkflow('renewal', async (flow, plan: Plan) => {
-  for (const month of plan.months) {
-    await flow.sleepUntil(month.start)
-    await flow.step('charge', (step) => charge(month, step.idempotencyKey))
-  }
-})
-app.use(orchestrate(renewal))`
 
 export const kind: KindView = {
   name: 'workflow',
   api: workflows,
   messages: workflowMessages,
   groups,
-  snippet,
+  snippet: workflowSnippet,
 }
 
 /** The id of an ended workflow may have a later run. */

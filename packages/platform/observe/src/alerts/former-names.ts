@@ -4,7 +4,7 @@
  * may use either. The browser imports this file too.
  */
 
-export const incidentRule = { current: 'open-incident', former: 'needs-you' } as const
+const incidentRule = { current: 'open-incident', former: 'needs-you' } as const
 
 /** Rewrites a rule's name or a matcher for users. */
 export function withCurrentNames(text: string): string {

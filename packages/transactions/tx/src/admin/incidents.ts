@@ -42,7 +42,7 @@ function describeStopped(
   const transaction = state.transactions.get(xid)
   const failingBranch = transaction && describeFailingBranch(transaction, 0)
   const repairable = transaction?.branches.find((branch) => isRepairable(transaction, branch))
-  const common = {
+  const incident = {
     id: `tx:${xid}`,
     // A retry or a repair that fails again sets `endedAt` anew.
     since: failingBranch?.since ?? endedAt ?? beganAt,
@@ -50,7 +50,7 @@ function describeStopped(
   }
   if (failingBranch === undefined || repairable?.type === BranchType.AT) {
     return {
-      ...common,
+      ...incident,
       kind: 'rollbackStopped',
       message: `${subject} has stopped; its rows stay locked until you choose which values they keep`,
       values: { xid, name, key, status, reason: '' },
@@ -62,7 +62,7 @@ function describeStopped(
       ? describeFailure(failingBranch)
       : `${reason}; then run settee tx repair-branch ${xid} ${branchId} now`
   return {
-    ...common,
+    ...incident,
     kind: direction === 'commit' ? 'commitStopped' : 'rollbackFailed',
     message: `${subject} has stopped: ${cause}`,
     values: { xid, name, key, status, branchId, resourceId, application, reason },

@@ -13,7 +13,7 @@ import type { Row } from './open-rows.ts'
 import { parseJsonOption } from './parse-json.ts'
 
 /** Reads `NAME=VALUE,NAME=VALUE`, or an object in JSON. */
-export function parseAttributes(kind: Kind, text: string | undefined): Attributes | undefined {
+function parseAttributes(kind: Kind, text: string | undefined): Attributes | undefined {
   if (text === undefined) return undefined
   const given = text.startsWith('{')
     ? parseJsonOption(kind, 'list of attributes', text)

@@ -1,6 +1,6 @@
 /** The actions on access rules and credentials. Their effect is read in the policy for processes. */
 import { hash } from 'node:crypto'
-import { limits } from '../../../../../platform/access/src/core/state.ts'
+import { accessLimits as limits } from '@settee/access/internal'
 import { Site, type Row } from '../row.ts'
 
 const start = (stack: AsyncDisposableStack) => Site.start(stack)
