@@ -55,6 +55,8 @@ before(async () => {
     await producer(shop.context).send(topic<string>('orders'), `parcel ${n}`, { id: `order-${n}` })
     await ask(`/config/documents/fee${n}/publish`, { group: 'bank', content: `costs ${n}` })
   }
+  // The start of the incident about the damage would be a further record of the stream `config`.
+  cpSync(at('live/journal'), at('keep/journal'), { recursive: true })
   await damage('live/mq', 'parcel 2')
 })
 
@@ -80,7 +82,6 @@ test('mq quarantine lists the damaged message, and quarantines it unless it is a
 })
 
 test('repair leaves a journal with a lost record as it is until keep or drop is chosen', async () => {
-  cpSync(at('live/journal'), at('keep/journal'), { recursive: true })
   mkdirSync(at('keep/mq'))
   await damage('keep/journal', 'costs 2')
   cpSync(at('keep'), at('drop'), { recursive: true })

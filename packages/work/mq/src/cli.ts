@@ -3,6 +3,7 @@ import { formatInstant, quoteName, renderFields, renderKeyChanges } from '@sette
 import { renderTable, type MethodCommand, type ModuleCli } from '@settee/boot/internal/cli'
 import { several } from '@settee/kit/internal'
 import type { mqApi } from './api.ts'
+import { confirmDeadLetters, confirmReports } from './cli/bulk.ts'
 import { completeRequests } from './cli/complete-requests.ts'
 import { pruneCommand } from './cli/leftovers.ts'
 import { halfCommands } from './cli/halves.ts'
@@ -77,11 +78,13 @@ export const cli: ModuleCli<Methods> = {
       render: renderDeadLetters,
     },
     revive: {
+      ...confirmDeadLetters('redrive'),
       name: 'redrive',
       render: ({ count }, { group }) =>
         `Sent ${several(count, 'dead letter')} back to ${quoteName(group)}.`,
     },
     discard: {
+      ...confirmDeadLetters('discard'),
       render: ({ count }, { group }) =>
         `Discarded ${several(count, 'dead letter')} of ${quoteName(group)}.`,
     },
@@ -127,7 +130,7 @@ export const cli: ModuleCli<Methods> = {
     },
     ...halfCommands,
     prune: pruneCommand,
-    dismiss: { render: ({ count }) => `Closed ${several(count, 'incident')}.` },
+    dismiss: { ...confirmReports, render: ({ count }) => `Closed ${several(count, 'incident')}.` },
     store: { render: renderStore },
     move: moveCommand,
     replicas: { render: renderReplicas },

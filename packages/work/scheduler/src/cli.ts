@@ -5,6 +5,7 @@ import { renderTable, usageError, type Fields, type ModuleCli } from '@settee/bo
 import type { MethodCommand } from '@settee/boot/internal/cli'
 import { several, writeJsonText } from '@settee/kit/internal'
 import { formatTimes, type jobApi } from './api.ts'
+import { confirmFirings } from './cli/bulk.ts'
 import { followLog, renderLog } from './cli/log.ts'
 import { importCommand } from './cli/import-jobs.ts'
 import {
@@ -64,9 +65,11 @@ const methods: NonNullable<Cli['methods']> = {
       ),
   },
   cancel: {
+    ...confirmFirings('cancel'),
     render: ({ count }, { job }) => `Cancelled ${several(count, 'firing')} of ${quoteName(job)}.`,
   },
   retry: {
+    ...confirmFirings('retry'),
     render: ({ count }, { job }) =>
       count === 0
         ? `${quoteName(job)} has no dead firing; nothing was done.`

@@ -1,4 +1,5 @@
 /** `settee workflow`. */
+import { confirmOptions } from '@settee/boot/internal/cli'
 import {
   formatErasure,
   paragraphs,
@@ -8,7 +9,6 @@ import {
   type ModuleCli,
 } from '@settee/boot/internal/cli'
 import {
-  confirmOptions,
   defineReportCommands,
   renderDefinitions,
   renderPage,

@@ -2,3 +2,4 @@
 export * from './index.ts'
 export { formatErasure } from './archive-status.ts'
 export { restrictOutputFile } from './terminal.ts'
+export { confirmBulkAction, confirmOptions, confirmSelection } from './confirm.ts'

@@ -1,5 +1,4 @@
 /** What the commands of sagas and workflows share. */
-export { confirmOptions, confirmSelection } from './confirm.ts'
 export { importSource } from './import-source.ts'
 export {
   describeEntry,

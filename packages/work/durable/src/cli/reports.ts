@@ -1,9 +1,9 @@
 /** The commands `reports` and `dismiss-reports`. */
+import { confirmOptions, confirmSelection } from '@settee/boot/internal/cli'
 import { formatInstant, paragraphs, quoteArgument, renderFields } from '@settee/boot/internal/cli'
 import type { CommandContext, Fields } from '@settee/boot/internal/cli'
 import { several, type AnyMethod } from '@settee/kit/internal'
 import { summarizeReports, type ReportView } from '../api.ts'
-import { confirmOptions, confirmSelection } from './confirm.ts'
 
 /** @param list the method `reports` of the noun's API. */
 export function defineReportCommands(noun: 'saga' | 'workflow', list: AnyMethod) {

@@ -4,11 +4,13 @@ import { formatInstant, renderTable, type ModuleCli } from '@settee/boot/interna
 import { printableLine, several, type ResponseOf } from '@settee/kit/internal'
 import type { halfMethods } from '../half-api.ts'
 import { toWrittenTopic } from '../protocol/topic-name.ts'
+import { confirmHalves } from './bulk.ts'
 import { completeRequests } from './complete-requests.ts'
 
 export const halfCommands: NonNullable<ModuleCli<typeof halfMethods>['methods']> = {
   halves: { completeRequests, render: renderHalves },
   endHalves: {
+    ...confirmHalves,
     completeRequests,
     render: ({ count, sample = [] }, { outcome, dryRun }) =>
       [

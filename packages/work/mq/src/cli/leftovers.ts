@@ -3,6 +3,7 @@ import { renderTable, type MethodCommand } from '@settee/boot/internal/cli'
 import { several } from '@settee/kit/internal'
 import type { mqApi } from '../api.ts'
 import { toWrittenTopic } from '../protocol/topic-name.ts'
+import { confirmPruning } from './bulk.ts'
 
 const hints = [
   'FAMILY is a name without its changing end, such as cache for cache-42.',
@@ -10,6 +11,7 @@ const hints = [
 ]
 
 export const pruneCommand: MethodCommand<typeof mqApi.methods.prune> = {
+  ...confirmPruning,
   render: ({ groups, topics }, { dryRun }) =>
     [
       renderTable(groups, {

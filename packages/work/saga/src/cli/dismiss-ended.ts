@@ -1,11 +1,11 @@
 /** `settee saga dismiss-ended`. It selects the sagas with a dry run, and then acts on exactly those. */
+import { confirmOptions, confirmSelection } from '@settee/boot/internal/cli'
 import {
   paragraphs,
   quoteArgument,
   type Fields,
   type MethodCommand,
 } from '@settee/boot/internal/cli'
-import { confirmOptions, confirmSelection } from '@settee/durable/internal/cli'
 import { several } from '@settee/kit/internal'
 import { sagaApi } from '../api.ts'
 

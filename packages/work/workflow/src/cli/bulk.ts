@@ -1,8 +1,8 @@
 /** `settee workflow bulk`. It selects the workflows with a dry run, and then acts on exactly those. */
+import { confirmSelection } from '@settee/boot/internal/cli'
 import { randomUUID } from 'node:crypto'
 import { cliError, print, printJson, usageError } from '@settee/boot/internal/cli'
 import type { CommandContext, Fields } from '@settee/boot/internal/cli'
-import { confirmSelection } from '@settee/durable/internal/cli'
 import { several } from '@settee/kit/internal'
 import { workflowApi, workflowFilterNames, workflowsPerRequest, type BulkResult } from '../api.ts'
 import { countOutcomes, isApplied, listSelected } from '../bulk-outcomes.ts'
