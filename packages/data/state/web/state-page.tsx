@@ -205,7 +205,7 @@ function Rows<Row>(
   return (
     <>
       {table.rows.length === 0 ? <p className="quiet">{t('none')}</p> : <RecordTable {...table} />}
-      {pages.pager(end < total ? end : undefined)}
+      {pages.pager(end < total ? end : undefined, table.rows.length === 0)}
     </>
   )
 }

@@ -130,7 +130,7 @@ function DeadLetters({ view: { topic, group } }: GroupProps): ReactNode {
           <RecordTable label={t('deadCount')} columns={columns} rows={items} rowKey={messageLink} />
         )}
       </Loaded>
-      {pager(next)}
+      {pager(next, items.length === 0)}
     </section>
   )
 }

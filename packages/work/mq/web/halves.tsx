@@ -52,7 +52,10 @@ export function Halves({ detail }: { readonly detail: TopicDetail }): ReactNode 
         </div>
       </div>
       <RecordTable label={t('halfCount')} columns={columns} rows={rows} rowKey={({ id }) => id} />
-      {pager(rows.length > 0 && skip + pageLength < halfCount ? skip + pageLength : undefined)}
+      {pager(
+        rows.length > 0 && skip + pageLength < halfCount ? skip + pageLength : undefined,
+        rows.length === 0,
+      )}
     </section>
   )
 }

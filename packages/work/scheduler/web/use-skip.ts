@@ -13,5 +13,8 @@ export function useSkip(
 } {
   const { cursor: skip, pager } = usePages<number>(listKey)
   const end = (skip ?? 0) + limit
-  return { page: { limit, skip }, pager: (count) => pager(count > end ? end : undefined) }
+  return {
+    page: { limit, skip },
+    pager: (count) => pager(count > end ? end : undefined, count <= (skip ?? 0)),
+  }
 }

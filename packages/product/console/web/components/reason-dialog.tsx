@@ -12,6 +12,7 @@ import { useAction } from '../live/use-action.ts'
 import { ApiError, type Reason } from '../live/api.ts'
 import type { Api } from '../live/module-api.ts'
 import { readSetting, writeSetting } from '../settings.ts'
+import { useAddress } from '../use-address.ts'
 import { useUser } from '../use-user.ts'
 import { useModuleMessage } from '../use-sections.ts'
 import { useMessages } from '../messages/language.tsx'
@@ -95,6 +96,12 @@ function OpenDialog(props: ReasonDialogProps & { readonly onClosed: () => void }
     // If the name is already filled in, the focus starts at the reason.
     dialog.current?.querySelector<HTMLElement>('input:invalid, textarea:invalid')?.focus()
   }, [])
+  // After the browser's Back button, the same page may show another item, and pass its request.
+  const address = useAddress()
+  const [openedAt] = useState(address)
+  useLayoutEffect(() => {
+    if (address !== openedAt) dialog.current?.close()
+  }, [address, openedAt])
   return (
     <dialog
       ref={dialog}

@@ -5,6 +5,7 @@
  */
 import { useState, type ReactNode } from 'react'
 import { useMessages } from '../messages/language.tsx'
+import { useAddress } from '../use-address.ts'
 import { Pager } from './pager.tsx'
 
 /** A longer table has pages. Lists that the server pages have at most this many rows. */
@@ -36,8 +37,7 @@ export function RecordTable<Row>(props: {
   const { t } = useMessages()
   const { columns } = props
   const count = props.rows.length
-  const [chosenPage, setPage] = useState(0)
-  const page = Math.max(0, Math.min(chosenPage, Math.ceil(count / maxRows) - 1))
+  const [page, setPage] = usePageNumber(count)
   const [from, to] = [page * maxRows, Math.min(count, (page + 1) * maxRows)]
   const rows = props.rows.slice(from, to)
   return (
@@ -69,6 +69,17 @@ export function RecordTable<Row>(props: {
       />
     </>
   )
+}
+
+/** Returns to the first page when a filter, which is part of the address, has changed the rows. */
+function usePageNumber(count: number): readonly [number, (page: number) => void] {
+  const address = useAddress()
+  const [chosen, setChosen] = useState({ address, count, page: 0 })
+  const isFiltered = chosen.address !== address && chosen.count !== count
+  const page = isFiltered ? 0 : Math.max(0, Math.min(chosen.page, Math.ceil(count / maxRows) - 1))
+  const setPage = (next: number): void => setChosen({ address, count, page: next })
+  if (page !== chosen.page) setPage(page)
+  return [page, setPage]
 }
 
 function RecordCell<Row>({ column, row }: { column: Column<Row>; row: Row }): ReactNode {
