@@ -17,6 +17,9 @@ const cases = {
   'xid: 127.0.0.1:8091:7': ['xid=127.0.0.1:8091:7', '127.0.0.1:8091:7'],
   '"business_key":"order-10"': ['business_key":"order-10', 'business_key=order-10', 'order-10'],
   [`00-${traceId}-00f067aa0ba902b7-01`]: [traceId],
+  '"pay(7)",': ['pay(7)', 'pay(7'],
+  '(order-10)': ['order-10'],
+  '"p%2Fq"': ['p%2Fq', 'p/q'],
   '"': [],
 }
 

@@ -39,7 +39,7 @@ export async function findTimeline(
   let events: readonly ModuleEvent[] = []
   for (const [key, isLoose] of [
     ...keys.map((one) => [one, false] as const),
-    [keys.at(-1)!, true] as const,
+    ...Array.from(new Set([text, keys.at(-1)!]), (one) => [one, true] as const),
   ]) {
     events = await findEvents(ctx, key, isLoose)
     if (events.some(({ kind }) => !noticeKinds.has(kind))) break

@@ -93,6 +93,29 @@ test('a key is found as people paste it', async () => {
     assert.deepEqual(await findSubjects(text, 'saga', 'workflow', 'mq'), expected, text)
 })
 
+test('an id is not mistaken for another when it is pasted with brackets or percent signs', async () => {
+  const ids = ['pay(7)', 'pay(7', "pay'7'", "pay'7", 'p%2Fq', 'p/q', 'a+b/c==', 'a#b?c=d']
+  for (const id of ids) await workflows(app.context).start(review, undefined, { id })
+  for (const id of ids) {
+    const address = `${site.url}/#/workflows/review/${encodeURIComponent(id)}`
+    for (const text of [id, `"${id}",`, `id: ${id}`, `"id":"${id}"`, address])
+      assert.deepEqual(await findSubjects(text, 'workflow'), [`review ${id}`], text)
+  }
+})
+
+test('a value with an equals sign finds its work and its trace', async () => {
+  for (const [index, ref] of ['/pay?customer=567', 'x=1,y=2', 'rate = 7'].entries()) {
+    const options = { id: `equal-${index}`, attributes: { ref } }
+    await withBusinessKey(`k${ref}`, () => workflows(app.context).start(review, undefined, options))
+    for (const text of [ref, `ref=${ref}`, `ref="${ref}"`])
+      assert.deepEqual(await findSubjects(text, 'workflow'), [`review ${options.id}`], text)
+    const countTraces = async (key: string) => (await site.call('observe.traces', { key })).length
+    await until(async () => (await countTraces(`business.key=k${ref}`)) === 1, { intervalMs: 100 })
+    for (const key of [`k${ref}`, `"k${ref}"`, `business.key = "k${ref}"`])
+      assert.equal(await countTraces(key), 1, key)
+  }
+})
+
 test('an attribute finds its work, with and without its name', async () => {
   for (const attributes of ['customer=c42', 'customer = c42', 'c42']) {
     assert.deepEqual(

@@ -9,14 +9,26 @@ export async function findTraces(
   finder: TraceFinder,
   typed: TraceQuery,
 ): Promise<readonly TraceSummary[]> {
-  const query = { ...typed, name: typed.name.trim(), key: typed.key.trim().replace(/\s*=\s*/, '=') }
+  const query = { ...typed, name: typed.name.trim(), key: typed.key.trim() }
   const traceId = traceIdPattern.exec(query.key)?.groups!['traceId']
   const trace = traceId === undefined ? null : await finder.trace(traceId)
   if (trace !== null) return matches(trace, { ...query, key: '' }) ? [summaryOf(trace)] : []
-  const exact = await finder.traces(query)
-  if (exact.length > 0 || query.name === '') return exact
-  // A page after the last exact match must be empty, and not begin another list.
-  const hasEarlierPage =
-    query.before !== 0 && (await finder.traces({ ...query, before: 0, limit: 1 })).length > 0
-  return hasEarlierPage ? [] : finder.traces({ ...query, isNamePart: true })
+  // `name = "value"` means `name=value`, unless a value is written just like that.
+  const plainKey = query.key.replace(/\s*=\s*/, '=').replace(/^([^=]+=)?"(.+)"$/, '$1$2')
+  const exact = Array.from(
+    new Set([query.key, query.key.replace(/^"(.+)"$/, '$1'), plainKey]),
+    (key): TraceQuery => ({ ...query, key }),
+  )
+  const readings = [
+    ...exact,
+    ...(query.name === '' ? [] : exact).map((one) => ({ ...one, isNamePart: true })),
+  ]
+  for (const reading of readings.slice(0, -1)) {
+    const found = await finder.traces(reading)
+    if (found.length > 0) return found
+    // A page after the last match must be empty, and not begin another list.
+    const first = query.before === 0 ? [] : await finder.traces({ ...reading, before: 0, limit: 1 })
+    if (first.length > 0) return []
+  }
+  return finder.traces(readings.at(-1)!)
 }
