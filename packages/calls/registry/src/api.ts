@@ -120,6 +120,8 @@ export const Overrides = v.object({
   blocks: v.array(v.object({ ip: v.string(), ...authorFields })),
   /** Null unless pushes are paused. */
   pause: v.nullable(v.object(authorFields)),
+  /** With `ip` in the request: the services that would have no provider if it were blocked. */
+  lastProviderOf: v.optional(v.array(v.string())),
 })
 export type Overrides = ShownBy<typeof Overrides>
 
@@ -237,7 +239,9 @@ const contract = defineContract('settee.Registry', {
   overrides: method({
     http: 'GET /overrides',
     summary: 'List the weights and blocks that operators have set, and whether pushes are paused.',
-    request: none,
+    request: v.object({
+      ip: optionalText('Also list the services whose last provider has this IP address.'),
+    }),
     response: Overrides,
   }),
   setWeight: method({
@@ -336,8 +340,10 @@ const applicationOf = ({ application }: ProviderName) => ({ application: applica
 
 const sameBlock = {
   read: 'overrides',
-  select: ({ blocks }: Overrides, request: { readonly ip: string }) => ({
+  request: (request: { readonly ip: string }) => ({ ip: canonicalIpOf(request.ip) || undefined }),
+  select: ({ blocks, lastProviderOf = [] }: Overrides, request: { readonly ip: string }) => ({
     isBlocked: blocks.some((one) => one.ip === canonicalIpOf(request.ip)),
+    lastProviderOf,
   }),
 } as const
 

@@ -252,7 +252,7 @@ function renderSubscribers(subscribers: readonly Subscriber[], version: number):
   })
 }
 
-function renderOverrides({ weights, blocks, pause }: Overrides): string {
+function renderOverrides({ weights, blocks, pause, lastProviderOf = [] }: Overrides): string {
   const weightTable = renderTable(weights, {
     columns: { ...instanceColumns, weight: (one) => one.weight, ...authorColumns },
     uncut: ['application', 'address'],
@@ -261,6 +261,8 @@ function renderOverrides({ weights, blocks, pause }: Overrides): string {
     paragraphs(
       pause !== null &&
         `${quoteName(pause.by)} paused the pushes at ${formatInstant(pause.since)}.`,
+      lastProviderOf.length > 0 &&
+        `This address is the last provider of ${lastProviderOf.map(quoteName).join(', ')}.`,
       section('Weights', weightTable),
       section(
         'Blocked',

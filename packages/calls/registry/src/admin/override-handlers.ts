@@ -12,6 +12,7 @@ import type { RegistryServer } from '../server/server.ts'
 import { append, describeProvider, guardServices, isProvider, markRegistered } from './providers.ts'
 import {
   forceToRemove,
+  listUnserved,
   providerNameOf,
   publishersOf,
   requireProvider,
@@ -46,9 +47,15 @@ export function createOverrideHandlers(
   return {
     ...createWeightHandlers({ data, update, authorOf }),
     ...createBlockHandlers({ data, update, authorOf }),
-    overrides() {
+    overrides({ ip }) {
       const { weights, blocks, pause } = state.overrides.value
-      return { weights: markRegistered(data, weights), blocks, pause }
+      const overrides = { weights: markRegistered(data, weights), blocks, pause }
+      if (ip === undefined) return overrides
+      const isBlocked = blocks.some((one) => one.ip === canonicalIpOf(ip))
+      return {
+        ...overrides,
+        lastProviderOf: isBlocked ? [] : listUnserved(data, isAt(ip)).toSorted(),
+      }
     },
     async pause(_request, call) {
       await update(call, ({ pause }) => {

@@ -93,8 +93,7 @@ export function forceToRemove(
   data: Data,
   isRemoved: (publisher: Publisher) => boolean,
 ): { force?: true } {
-  const unserved = guardServices(data, isRemoved, { subject: '', verb: '', force: true })
-  return unserved.length === 0 ? {} : { force: true }
+  return listUnserved(data, isRemoved).length === 0 ? {} : { force: true }
 }
 
 /** Returns the call that repeats a change of an instance, unless the instance is not registered. */
@@ -108,8 +107,16 @@ export function undoFor(
   return { undo: { method, request: { ...request, ...force } } }
 }
 
+/** Returns the services that are left without a provider if `isRemoved` publications get no calls. */
+export function listUnserved(data: Data, isRemoved: (publisher: Publisher) => boolean): string[] {
+  return [...data.values()]
+    .filter(({ publishers }) => publishers.values().some((one) => isServing(one) && isRemoved(one)))
+    .filter(({ publishers }) => publishers.values().filter(isServing).every(isRemoved))
+    .map((datum) => labelOf(datum.dataId, serviceNameOf(datum)))
+}
+
 /**
- * Returns the services that are left without a provider if `isRemoved` publications get no calls.
+ * Returns the result of `listUnserved`.
  * @throws SETTEE_REGISTRY_LAST_PROVIDER if there are any, unless `force` is set.
  */
 export function guardServices(
@@ -117,10 +124,7 @@ export function guardServices(
   isRemoved: (publisher: Publisher) => boolean,
   { subject, verb, force }: { subject: string; verb: string; force: boolean },
 ): string[] {
-  const unserved = [...data.values()]
-    .filter(({ publishers }) => publishers.values().some((one) => isServing(one) && isRemoved(one)))
-    .filter(({ publishers }) => publishers.values().filter(isServing).every(isRemoved))
-    .map((datum) => labelOf(datum.dataId, serviceNameOf(datum)))
+  const unserved = listUnserved(data, isRemoved)
   if (unserved.length === 0 || force) return unserved
   const services = listNames(unserved.map((name) => `"${name}"`))
   throw registryError(

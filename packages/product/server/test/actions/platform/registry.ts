@@ -121,7 +121,7 @@ export const registryRows: Record<string, Row> = {
     fail: () => ({ ip: 'localhost' }),
     changeAgain: () => change('unblock', { ip }),
   })),
-  'registry.unblock': ofService(async ({ ip, address, other, change }) => {
+  'registry.unblock': ofService(async ({ ip, provider, address, other, change }) => {
     await change('block', { ip })
     return {
       request: { ip: ip.toUpperCase() },
@@ -129,7 +129,8 @@ export const registryRows: Record<string, Row> = {
       log: { message: /^unblocked fd00::\d+$/ },
       interfere: () => change('unblock', { ip }),
       fail: () => ({ ip: '127.0.0.9' }),
-      changeAgain: () => change('block', { ip }),
+      // The revert would now leave the service without a provider.
+      changeAgain: () => change('drain', { ...provider, address: other }),
     }
   }),
   'registry.pause': pausing('pause'),
