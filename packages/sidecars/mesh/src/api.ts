@@ -153,7 +153,15 @@ export const meshApi = defineContract('settee.Mesh', {
   list: method({
     http: 'GET /sidecars',
     summary: 'List the sidecars that are connected to the control plane.',
-    request: v.object({ skip: requestFields.skip }),
+    request: v.object({
+      text: v.optional(
+        requestFields.text(
+          'Only sidecars whose name, namespace, id or IP address contains this text.',
+          1024,
+        ),
+      ),
+      skip: requestFields.skip,
+    }),
     /** At most 1,000. If some are omitted, those with a problem are listed. */
     response: v.object({ sidecars: v.array(SidecarRow), omittedCount: count }),
   }),

@@ -33,13 +33,9 @@ export function ListPage({ fields }: PageProps): ReactNode {
   const { namespace, isInNamespace } = namespaceOf(fields)
   const { t } = useMessages(pageMessages)
   const columns = useColumns()
-  const { cursor: skip = 0, pager } = usePages<number>()
-  const query = useAnswer(mesh, 'list', { skip: skip || undefined })
-  const rows = (query.data?.sidecars ?? [])
-    .filter(isInNamespace)
-    .filter((row) =>
-      `${nameOf(row)} ${row.id} ${row.ip}`.toLowerCase().includes(text.trim().toLowerCase()),
-    )
+  const { cursor: skip = 0, pager } = usePages<number>(text)
+  const query = useAnswer(mesh, 'list', { text, skip: skip || undefined }, true)
+  const rows = (query.data?.sidecars ?? []).filter(isInNamespace)
   const search = (next: string) =>
     follow(linkTo('/mesh', { ...fields, text: next }), { replace: true })
   return (
@@ -47,7 +43,7 @@ export function ListPage({ fields }: PageProps): ReactNode {
       <PageHead title={t('nav')} hint={t('hint')} />
       <Loaded query={query}>
         {({ sidecars, omittedCount }) =>
-          sidecars.length === 0 && skip === 0 ? (
+          sidecars.length === 0 && skip === 0 && text === '' && !query.isPlaceholderData ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
               <CodeSnippet
                 code={`settee mesh run sidecar.yaml --url ${suggestControlPlaneUrl()}`}

@@ -27,8 +27,11 @@ export const meshServer: Module = defineModule({
         return [`no sidecar "${application}" is connected, so ${documentKey} has not been checked`]
       },
       handlers: {
-        list({ skip }) {
-          const { views, omittedCount } = directory.list(skip)
+        list({ text = '', skip }) {
+          const part = text.trim().toLowerCase()
+          const { views, omittedCount } = directory.list(skip, ({ name, namespace, id, ip }) =>
+            `${name} ${namespace} ${id} ${ip}`.toLowerCase().includes(part),
+          )
           // Parsing drops the lists of each report.
           return { sidecars: views.map((view) => v.parse(SidecarRow, view)), omittedCount }
         },
