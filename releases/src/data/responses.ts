@@ -150,12 +150,13 @@ export function findDifferences(recorded: unknown, current: unknown, path: strin
 }
 
 /**
- * The change log no longer offers a revert that a later change has overtaken. The fixtures have two:
- * a token that was revoked afterwards, and the first version of settings that were changed again.
+ * The change log no longer offers a revert that a later change has overtaken. The fixtures have a
+ * token that was revoked afterwards, and settings and jobs that were changed again.
  */
 function isSupersededRevert(undo: unknown, change: Record<string, unknown>): boolean {
-  const method = isObject(undo) ? undo['method'] : undefined
-  return change['isSuperseded'] === true && (method === 'revokeToken' || method === 'revert')
+  const action = `${String(change['module'])} ${String(isObject(undo) && undo['method'])}`
+  const overtaken = ['access revokeToken', 'config revert', 'job remove']
+  return change['isSuperseded'] === true && overtaken.includes(action)
 }
 
 function keyOf(item: { readonly id?: number; readonly name?: string }): string {
