@@ -91,6 +91,7 @@ export function MoveDialog(props: MoveProps): ReactNode {
   const { method } = props
   const { topic, group } = props.view
   const [move, setMove] = useState<Move>()
+  const skipsNothing = method === 'skip' && move?.count === 0
   return (
     <ReasonDialog
       api={mq}
@@ -98,12 +99,12 @@ export function MoveDialog(props: MoveProps): ReactNode {
       request={{ topic, group, [moves[method].field]: `@${move?.offset}` }}
       action={t(method)}
       subject={`${toWrittenTopic(topic)} → ${group}`}
-      isReady={move !== undefined}
+      isReady={move !== undefined && !skipsNothing}
     >
       <p>{t(`${method}Hint`)}</p>
       <Position {...props} onMove={setMove} />
       <p className="toned-notice" data-tone="waiting" role="status">
-        {move === undefined ? '…' : t(`${method}Count`, move)}
+        {move === undefined ? '…' : t(skipsNothing ? 'skipNone' : `${method}Count`, move)}
       </p>
     </ReasonDialog>
   )

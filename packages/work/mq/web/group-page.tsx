@@ -156,6 +156,7 @@ function Subscription({ view }: GroupProps): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const { topic, group, tags, target, lag, deadCount, consumers, consumerCount } = view
   const retryDelays = [view.minBackoffMs, view.maxBackoffMs].map(format.duration).join(' – ')
+  const hasConsumers = target === '' && consumerCount > 0
   const names = consumerCount > consumers.length ? [...consumers, '…'] : consumers
   const links = Array.from(new Set(applicationsOfGroup(view)), (application) => (
     <ApplicationLink key={application} application={application} />
@@ -198,9 +199,15 @@ function Subscription({ view }: GroupProps): ReactNode {
             request={{ topic, group }}
             action={t('unsubscribe')}
             subject={`${toWrittenTopic(topic)} → ${group}`}
+            isReady={!hasConsumers}
             onDone={() => follow(topicLink(view))}
           >
             <p>{t('unsubscribeHint', { lag, deadCount })}</p>
+            {hasConsumers && (
+              <p className="toned-notice" data-tone="bad" role="alert">
+                {t('stopConsumers')}
+              </p>
+            )}
           </ReasonDialog>
         </div>
       </div>

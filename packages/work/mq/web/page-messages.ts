@@ -99,7 +99,8 @@ export const pageMessages = extendMessages(
     target: 'Push target',
     unsubscribe: 'Unsubscribe',
     unsubscribeHint:
-      'The group’s position, its unfinished messages ({lag}) and its dead letters ({deadCount}) will be deleted. Stop its consumers first: a running consumer subscribes again, and may receive all retained messages again.',
+      'The group’s position, its unfinished messages ({lag}) and its dead letters ({deadCount}) will be deleted. A consumer that starts later subscribes again, and may receive all retained messages again.',
+    stopConsumers: 'The group has running consumers. Stop them first.',
     failing: 'Failed and retrying',
     attemptOf: 'attempt {attempt} of {maxAttempts}',
     choose: 'Select',
@@ -123,6 +124,7 @@ export const pageMessages = extendMessages(
     skip: 'Skip',
     skipHint:
       'Messages before this time will not be delivered to the group. Its dead letters are kept.',
+    skipNone: 'No unfinished message is older than this.',
     skipCount:
       'Up to 1 message before @{offset} will be skipped. | Up to {count} messages before @{offset} will be skipped.',
     from: 'From',
@@ -244,7 +246,8 @@ export const pageMessages = extendMessages(
     target: '投递目标',
     unsubscribe: '取消订阅',
     unsubscribeHint:
-      '消费进度、{lag} 条未完成消息和 {deadCount} 条死信将被清除。请先停止消费者，否则它会重新订阅，并可能再次收到所有保留的消息。',
+      '消费进度、{lag} 条未完成消息和 {deadCount} 条死信将被清除。之后启动的消费者会重新订阅，并可能再次收到所有保留的消息。',
+    stopConsumers: '该消费组仍有消费者在运行，请先停止它们。',
     failing: '失败重试中',
     attemptOf: '第 {attempt} 次，最多 {maxAttempts} 次',
     choose: '选择',
@@ -264,6 +267,7 @@ export const pageMessages = extendMessages(
     replayCount: '从 @{offset} 起，最多 {count} 条消息将再次投递。',
     skip: '跳过堆积',
     skipHint: '该时间之前的消息将不再投递给此消费组，死信保留。',
+    skipNone: '没有早于该时间的未完成消息。',
     skipCount: '将跳过 @{offset} 之前的最多 {count} 条消息。',
     from: '起始时间',
     to: '截止时间',

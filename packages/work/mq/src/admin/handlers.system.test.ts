@@ -313,6 +313,7 @@ test('metrics have the names and units of both Settee and RocketMQ, up to a seri
     'rocketmq_messages_in_total default broker q orders false': 3,
     settee_mq_unmeasured: 1,
   })
+  q.broker.leave('mailer')
   await q.post(`${mail}/unsubscribe`)
   like(read(), { 'settee_mq_lag orders mail': 0 })
 })
@@ -326,6 +327,16 @@ test('the tags of a group are not changed under a consumer that is between two r
   like(await q.post(`${mail}/subscribe`, { tags: 'paid' }), { tags: ['paid'] })
 })
 
+test('a group is not removed under a consumer, which would get its finished messages again', async () => {
+  await using q = await open()
+  await q.send()
+  await q.handle('ack')
+  assert.equal(await q.post(`${mail}/unsubscribe`), 409)
+  like(await q.get('mq/topics'), [{ groupCount: 1 }])
+  q.broker.leave('mailer')
+  assert.deepEqual(await q.post(`${mail}/unsubscribe`), { count: 0 })
+})
+
 test('messages without a group are an incident, unless a group had finished them', async () => {
   await using q = await open()
   await q.send()
@@ -333,6 +344,7 @@ test('messages without a group are an incident, unless a group had finished them
   assert.deepEqual(await q.incidents(), ['unsubscribed'])
   await q.handle('ack')
   await q.pass(1000)
+  q.broker.leave('mailer')
   await q.post(`${mail}/unsubscribe`)
   await q.pass(incidentDelayMs + 2000)
   assert.deepEqual(await q.incidents(), [])

@@ -44,7 +44,9 @@ export function subscriptionHandlers(
       return monitor.groupOf(updatedSubscription)
     },
     async unsubscribe({ topic, group }, { describe }) {
-      const { lag, leases } = broker.subscriptionOf(topic, group)
+      const subscription = broker.subscriptionOf(topic, group)
+      checkHasNoConsumer(broker, subscription)
+      const { lag, leases } = subscription
       const deadCount = leases.dead.size
       await broker.admin.unsubscribe(topic, group)
       describe({
@@ -158,6 +160,15 @@ function refuseTagConflict(broker: Broker, subscription: Subscription, policy: P
 /** Formats a policy value. `|` is a safe separator, because no tag can contain it. */
 function formatValue(value: Policy[keyof Policy] = 'none'): string {
   return typeof value === 'object' ? value.toSorted().join(' | ') || '*' : String(value)
+}
+
+/** A consumer would create the group again, and get every retained message a second time. */
+function checkHasNoConsumer(broker: Broker, subscription: Subscription): void {
+  const consumer = subscription.policy.target === '' ? broker.findRunning(subscription) : undefined
+  if (consumer === undefined) return
+  throw refusalError(
+    `the consumer "${consumer}" is running, and would subscribe again and receive finished messages again; stop the group's consumers first`,
+  )
 }
 
 function refusalError(message: string): Error {
