@@ -109,6 +109,8 @@ export const Change = v.object({
   ),
   /** Set if `undo` is null only because the subject has changed since. */
   isSuperseded: v.optional(v.boolean()),
+  /** Set if `undo` is null only because its time has passed. */
+  isExpired: v.optional(v.boolean()),
   /** The id that the client gave its request. */
   requestId: v.optional(v.string()),
 })

@@ -34,7 +34,7 @@ async function readResponse(
   }
 }
 
-/** Removes `undo` from each change whose revert would be refused, because its subject has changed. */
+/** Removes `undo` from each change whose revert has expired, or whose subject has changed. */
 export function withCurrentReverts(
   { modules, changes, clock }: AppContext,
   items: readonly Change[],
@@ -46,7 +46,6 @@ export function withCurrentReverts(
     const running = modules.find((one) => one.module.name === module)
     const method = undo && running?.module.api?.methods[undo.method]
     if (!method) return false
-    if (clock.now() >= (undo.expiresAt ?? Infinity)) return true
     const { ifMatch, ...request } = undo.request
     const subject = subjectOf(method, request)
     if (subject === undefined) return false
@@ -61,9 +60,11 @@ export function withCurrentReverts(
     )
   }
   return Promise.all(
-    items.map(async (change) =>
-      (await isSuperseded(change)) ? { ...change, undo: null, isSuperseded: true } : change,
-    ),
+    items.map(async (change) => {
+      if (clock.now() >= (change.undo?.expiresAt ?? Infinity))
+        return { ...change, undo: null, isExpired: true }
+      return (await isSuperseded(change)) ? { ...change, undo: null, isSuperseded: true } : change
+    }),
   )
 }
 

@@ -126,6 +126,7 @@ export const en = {
   'changes.pending': 'Pending',
   'changes.failed': 'Failed',
   'changes.attempt': 'Tried {action}',
+  'changes.expired': 'Too late to revert',
   'changes.superseded': 'Changed again since',
   'changes.done': 'Done',
   'changes.refused': 'Refused',

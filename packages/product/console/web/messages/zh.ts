@@ -122,6 +122,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'changes.pending': '等待结果',
   'changes.failed': '失败',
   'changes.attempt': '尝试了 {action}',
+  'changes.expired': '已过撤回时限',
   'changes.superseded': '此后又有变更',
   'changes.done': '已完成',
   'changes.refused': '被拒绝',

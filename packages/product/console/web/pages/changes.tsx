@@ -165,8 +165,9 @@ function Difference({ change: { module, before, after } }: { readonly change: Ch
 
 function Undo({ change }: { readonly change: Change }): ReactNode {
   const { t } = useMessages()
-  const { module, undo, isSuperseded } = change
+  const { module, undo, isSuperseded, isExpired } = change
   const section = findModule(useSections(), module)
+  if (isExpired) return <span className="quiet">{t('changes.expired')}</span>
   if (undo === null)
     return <span className="quiet">{t(isSuperseded ? 'changes.superseded' : 'changes.final')}</span>
   if (section === undefined) return <code>{`${module} ${undo.method}`}</code>

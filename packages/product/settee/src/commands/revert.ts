@@ -15,11 +15,13 @@ export const revertCommand = defineCommand({
     const id = Number(text)
     const [change] = await client.call(systemApi.methods.changes, { limit: 1, before: id + 1 })
     if (change?.id !== id) throw cliError('SETTEE_CLI_REFUSED', `there is no change ${id}`)
-    const { module, undo, isSuperseded, message } = change
+    const { module, undo, isSuperseded, isExpired, message } = change
     const { api } = createControlPlane().modules.find(({ name }) => name === module) ?? {}
     const method = undo && api?.methods[undo.method]
     if (!method) {
-      const cause = isSuperseded ? ', because its subject has changed since' : ''
+      let cause = ''
+      if (isSuperseded) cause = ', because its subject has changed since'
+      if (isExpired) cause = ', because the time for that has passed'
       throw cliError('SETTEE_CLI_REFUSED', `change ${id} cannot be reverted${cause}`)
     }
     const response = await client.call(method, undo.request)
