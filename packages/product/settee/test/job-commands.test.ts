@@ -4,10 +4,12 @@ import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import type { Change } from '@settee/boot'
 import { createControlPlane } from '@settee/server'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { createFileOwner } from '@settee/test-support/owner'
+import { until } from '@settee/test-support/until'
 import { createApp, schedule } from '../src/index.ts'
 import { startSettee } from './process.ts'
 
@@ -17,6 +19,8 @@ const url = `--url=${plane.url}`
 const start = (line: string) =>
   startSettee([...line.split(' '), url], { stdio: 'pipe', env: { TZ: 'UTC', SETTEE_ZONE: 'here' } })
 const run = (line: string) => start(line).ended.then(({ stdout, stderr }) => stdout + stderr)
+const read = async (path: string) =>
+  JSON.parse(await (await fetch(`${plane.url}/api/v1/${path}`)).text())
 
 test('a job and its calendar come from files; an edit takes no zone from the machine, and records no payload', async (t) => {
   const dir = createTemporaryFolder(t)
@@ -63,4 +67,21 @@ test('resume names the time that it drops, and so does the change log', async ()
   await run('job add once --app bank --at 2020-01-01T00:00Z --paused --by=ada')
   assert.match(await run('job resume once --drop --by=ada'), /Dropped the time 2020-01-01T00:00/)
   assert.match(await run('changes'), /dropped the time 2020-01-01T00:00/)
+})
+
+test('the times that a catch-up leaves out are announced, and recorded as dropped', async () => {
+  await run('job add sweep --app bank --fixed-rate-ms 1s --paused --by=ada')
+  await until(async () => (await read('job/jobs/sweep')).droppedByCatchUp)
+  assert.match(await run('job resume sweep --catch-up --by=ada'), /Dropped/)
+  assert.match(await run('job firings sweep'), /an operator dropped it when resuming the job/)
+})
+
+test('a pause that has missed a time is too old to revert, and is not reported as changed', async () => {
+  await run('job add poll --app bank --fixed-rate-ms 1s --by=ada')
+  await run('job pause poll --by=ada')
+  const readPause = async (): Promise<Change> => (await read('system/changes'))[0]
+  await until(async () => (await readPause()).undo === null)
+  const { id, isExpired, isSuperseded } = await readPause()
+  assert.deepEqual([isExpired, isSuperseded], [true, undefined])
+  assert.match(await run(`revert ${id} --by=ada`), /because the time for that has passed/)
 })

@@ -149,11 +149,19 @@ function RunNow({ view }: JobProps): ReactNode {
   )
 }
 
-function Resume({ view: { job, owed, keepsTimes, timeZone } }: JobProps): ReactNode {
+function Resume({ view }: JobProps): ReactNode {
+  const { job, owed, keepsTimes, timeZone } = view
   const { t } = useMessages(pageMessages)
   const [drop, setDrop] = useState(false)
   // The Swedish locale formats dates like ISO 8601.
   const formatTime = (at: number) => new Date(at).toLocaleString('sv', { timeZone })
+  const valuesOf = ({ count, isCapped, from, to }: NonNullable<typeof owed>) => ({
+    amount: `${count}${isCapped ? '+' : ''}`,
+    from: formatTime(from),
+    to: formatTime(to),
+    timeZone,
+  })
+  const dropped = drop ? owed : view.droppedByCatchUp
   return (
     <Action
       method="resume"
@@ -161,16 +169,7 @@ function Resume({ view: { job, owed, keepsTimes, timeZone } }: JobProps): ReactN
       onOpen={() => setDrop(!keepsTimes)}
       isPrimary
     >
-      {owed && (
-        <p>
-          {t('owed', {
-            amount: `${owed.count}${owed.isCapped ? '+' : ''}`,
-            from: formatTime(owed.from),
-            to: formatTime(owed.to),
-            timeZone,
-          })}
-        </p>
-      )}
+      {owed && <p>{t('owed', valuesOf(owed))}</p>}
       <label>
         {t('pauseTimes')}
         <Choice
@@ -180,6 +179,11 @@ function Resume({ view: { job, owed, keepsTimes, timeZone } }: JobProps): ReactN
           onChange={(one) => setDrop(one === 'dropTimes')}
         />
       </label>
+      {dropped && (
+        <p className="toned-notice" data-tone="waiting" role="status">
+          {t('willDrop', valuesOf(dropped))}
+        </p>
+      )}
     </Action>
   )
 }

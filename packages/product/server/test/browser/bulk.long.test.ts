@@ -180,6 +180,8 @@ test('the times that Resume drops are listed, and the next runs fit a phone', as
   await show('/jobs/poll')
   await until(async () => (await site.call<{ owed: unknown }>('job.show', { job: 'poll' })).owed)
   const dialog = await openDialog(page, 'Resume')
+  // Catching up fires only the newest time.
+  await dialog.getByText(/^Times that will be dropped/).waitFor()
   await dialog.getByRole('combobox').selectOption('dropTimes')
   await confirm(dialog)
   await see('an operator dropped it when resuming the job')
@@ -193,5 +195,27 @@ test('the times that Resume drops are listed, and the next runs fit a phone', as
   await upcoming.getByText('interest').waitFor()
   assert.equal(await upcoming.evaluate((list) => list.scrollWidth - list.clientWidth), 0)
   await checkOnChinesePhone(browser, urlOf('/jobs'), '即将运行', 'jobs')
+  assert.deepEqual(browser.complaints, [])
+})
+
+test('a group with a consumer cannot be removed, and one without a backlog cannot skip', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { plane, browser, page, show } = await openConsole(stack)
+  const mail = await startMail(stack, plane, group.topic)
+  mail.error = ''
+  await mail.send('order-1')
+  await until(() => mail.handled.length === 1)
+  await show(groupPath)
+  for (const [action, text] of [
+    ['Unsubscribe', 'The group has running consumers'],
+    ['Skip', 'No unfinished message is older'],
+  ] as const) {
+    const dialog = await openDialog(page, action)
+    await dialog.getByText(text).waitFor()
+    await dialog.getByLabel('Your name').fill('Ada')
+    await dialog.getByLabel('Reason').fill('a test')
+    assert.ok(await dialog.locator('[type=submit]').isDisabled(), action)
+    await page.keyboard.press('Escape')
+  }
   assert.deepEqual(browser.complaints, [])
 })

@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { AdminHandlers } from '@settee/boot/internal'
 import { hash32, oneLine } from '@settee/kit/internal'
 import type { jobApi, JobDetail, JobView, WorkerView } from '../api.ts'
-import { keepsTimes, findDueTimes } from '../core/catch-up.ts'
+import { keepsTimes, findDueTimes, splitDueTimes } from '../core/catch-up.ts'
 import { readLog, type StoredLog } from '../core/failure-log.ts'
 import { findFiring, endedFiringsOf } from '../core/ended-lists.ts'
 import {
@@ -114,6 +114,7 @@ export function jobQueries(
         isDeclared: job.declared !== '',
         ...describeManager(job),
         owed: timetable ? findDueTimes(job, timetable, views.now) : null,
+        droppedByCatchUp: timetable ? splitDueTimes(job, timetable, views.now, true).dropped : null,
         keepsTimes: keepsTimes(job) || job.policy.catchUp === 'ask',
         options: optionsOf(job),
       }

@@ -178,6 +178,8 @@ export const JobDetail = v.object({
    */
   owed: timeRange,
   keepsTimes: boolean,
+  /** The part of `owed` that the job's options leave out even if it catches up. */
+  droppedByCatchUp: timeRange,
   /**
    * The options in flag syntax. `inCode` is the declared value if an edit overrides it, else null.
    */

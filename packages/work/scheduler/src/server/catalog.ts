@@ -156,6 +156,7 @@ export class Catalog {
     const times = timetable
       ? splitDueTimes(job, timetable, now, shouldCatchUp)
       : { dropped: null, caughtUp: null }
+    if (times.dropped) await writer.submit('fire', dropTimes(job, times.dropped))
     if (mayHaveDueTimes && !shouldCatchUp) {
       if (!timetable) {
         throw jobError(
@@ -163,7 +164,6 @@ export class Catalog {
           `cannot determine which times job "${name}" would drop: ${this.unplanned.get(job)}; fix that, or resume it with --catch-up`,
         )
       }
-      if (times.dropped) await writer.submit('fire', dropTimes(job, times.dropped))
       await this.#moveCursor(name, now, false)
     }
     await writer.submit('pause', { job: name, isPaused: false })

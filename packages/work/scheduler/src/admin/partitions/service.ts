@@ -70,7 +70,8 @@ export function createService(scheduler: Scheduler, local: Handlers, scanCached:
         if (!state.jobs.has(job)) continue
         const detail = await local.show({ job, spanMs }, reading)
         const { now: _now, version: _version, isDeclared: _isDeclared, ...rest } = detail
-        const { owed: _owed, keepsTimes: _keepsTimes, options: _options, ...view } = rest
+        const { owed: _owed, keepsTimes: _keepsTimes, options: _options, ...others } = rest
+        const { droppedByCatchUp: _droppedByCatchUp, ...view } = others
         views.push(view)
       }
       return views
