@@ -1,7 +1,7 @@
 /** The buttons that drain and undrain an instance, and the list of drained instances. */
 import { ApplicationLink, Label, ReasonDialog } from '@settee/console/internal/web'
 import { useAnswer, useMessages, useServerNow, type Column } from '@settee/console/internal/web'
-import { useState, type ReactNode } from 'react'
+import { useEffect, useState, type ReactNode } from 'react'
 import type { Drain } from '../src/api.ts'
 import { instanceAddressOf, providerKeyOf, type ProviderName } from '../src/core/drains.ts'
 import { registry } from './api.ts'
@@ -20,6 +20,7 @@ export function DrainButton(props: ProviderName & { readonly isDrained: boolean 
   const { t } = useMessages(pageMessages)
   const { application, address, isDrained } = props
   const [force, setForce] = useState(false)
+  const [isLast, setIsLast] = useState(false)
   const method = isDrained ? 'undrain' : 'drain'
   return (
     <ReasonDialog
@@ -30,11 +31,18 @@ export function DrainButton(props: ProviderName & { readonly isDrained: boolean 
       request={{ application, address: instanceAddressOf(address), ...(!isDrained && { force }) }}
       action={t(method)}
       title={t(`${method}Title`, { instance: useInstanceName(props) })}
+      isReady={force || !isLast}
       onOpen={() => setForce(false)}
     >
       <p>{t(`${method}Hint`)}</p>
       {isDrained ? null : (
-        <LastProviderWarning {...props} label={t('drainAnyway')} force={force} onForce={setForce} />
+        <LastProviderWarning
+          {...props}
+          label={t('drainAnyway')}
+          force={force}
+          onForce={setForce}
+          onLast={setIsLast}
+        />
       )}
     </ReasonDialog>
   )
@@ -47,7 +55,9 @@ interface ForceProps {
 }
 
 /** The control plane refuses the change unless the operator has ticked the box. */
-export function LastProviderWarning(props: ProviderName & ForceProps): ReactNode {
+export function LastProviderWarning(
+  props: ProviderName & ForceProps & { readonly onLast: (isLast: boolean) => void },
+): ReactNode {
   const { t } = useMessages(pageMessages)
   // A query cannot have an empty field.
   const { data } = useAnswer(registry, 'applications', { application: props.application || '-' })
@@ -55,7 +65,12 @@ export function LastProviderWarning(props: ProviderName & ForceProps): ReactNode
     ?.find(({ application }) => application === props.application)
     ?.providers.find(({ address }) => address === instanceAddressOf(props.address))
   const services = provider?.lastProviderOf ?? []
-  if (services.length === 0) return null
+  const [isLast, { onLast }] = [services.length > 0, props]
+  useEffect(() => {
+    onLast(isLast)
+    return () => onLast(false)
+  }, [isLast, onLast])
+  if (!isLast) return null
   return (
     <div className="toned-notice stacked" data-tone="bad" role="alert">
       <p>{t('lastProvider', { services: services.join(', '), count: services.length })}</p>

@@ -36,6 +36,7 @@ export function WeightButton(props: ProviderName & { readonly weight: string }):
   const { t } = useMessages(pageMessages)
   const [text, setText] = useState('')
   const [force, setForce] = useState(false)
+  const [isLast, setIsLast] = useState(false)
   const isValid = /^\d+$/.test(text.trim())
   const { application, address } = props
   return (
@@ -45,13 +46,19 @@ export function WeightButton(props: ProviderName & { readonly weight: string }):
       request={{ application, address: instanceAddressOf(address), weight: Number(text), force }}
       action={t('setWeight')}
       title={t('setWeightTitle', { instance: useInstanceName(props) })}
-      isReady={isValid}
+      isReady={isValid && (force || !isLast)}
       onOpen={() => (setText(props.weight), setForce(false))}
     >
       <p>{t('setWeightHint')}</p>
       <Field label={t('attribute.weight')} value={text} onChange={setText} />
       {isValid && Number(text) === 0 ? (
-        <LastProviderWarning {...props} label={t('setAnyway')} force={force} onForce={setForce} />
+        <LastProviderWarning
+          {...props}
+          label={t('setAnyway')}
+          force={force}
+          onForce={setForce}
+          onLast={setIsLast}
+        />
       ) : null}
     </ReasonDialog>
   )
