@@ -70,13 +70,16 @@ export function createAlertHandlers(
       const name = silenceNameOf(match)
       if (name !== match) findRowToReplace('rules', alerter.rules, match, undefined)
       const silence = { name, match: name, endsAt: parseEnd(until, clock.now()) }
-      describe({ message: `silenced "${written}"`, ...(await putMute(name, silence)) })
+      describe({
+        message: `silenced "${withCurrentNames(written)}"`,
+        ...(await putMute(name, silence)),
+      })
       return alerter.mutes
     },
     async unquiet({ name }, { describe }) {
       const isStored = alerter.mutes.some((mute) => mute.name === name)
       const difference = await putMute(isStored ? name : toStoredName(alerter.rules, name))
-      describe({ message: `removed the mute "${name}"`, ...difference })
+      describe({ message: `removed the mute "${withCurrentNames(name)}"`, ...difference })
       return alerter.mutes
     },
     async test(_request, { by, describe }) {

@@ -281,7 +281,7 @@ test('rules fire for incidents and for the problems of modules', async (t) => {
 })
 
 test('the built-in rule has its current name in chats, and its released name keeps working', async (t) => {
-  const { call, rounds, store } = await start(t)
+  const { call, rounds, store, system } = await start(t)
   const incident = {
     id: 'a',
     kind: 'stuck',
@@ -298,6 +298,9 @@ test('the built-in rule has its current name in chats, and its released name kee
       await call('silence', { match, until: '1h' })
       assert.equal((await readAlert()).quietedBy, 'alertname=needs-you')
       assert.deepEqual(await call('unquiet', { name: `alertname=${name}` }), [])
+      const [removed, silenced] = await system('changes')
+      assert.equal(removed.message, 'removed the mute "alertname=open-incident"')
+      assert.match(silenced.message, /open-incident"$/)
     }
     const edited = await call('set', { ...hot, name, condition: 'settee_incident > 0' })
     assert.deepEqual([edited.name, edited.condition], ['needs-you', 'settee_incident > 0'])
