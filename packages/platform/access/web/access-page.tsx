@@ -34,6 +34,7 @@ const numericColumns = new Set(['rules', 'processes', 'refused', 'wouldRefuse', 
 export function AccessPage({ fields }: PageProps): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
+  const fileQuery = useAnswer(access, 'list')
   const files: Cells<FileRow> = {
     file: ({ name }) => <strong className="breakable">{name}</strong>,
     mode: ({ mode }) => <Label tone={mode === 'enforce' ? 'good' : 'calm'}>{t(mode)}</Label>,
@@ -50,7 +51,7 @@ export function AccessPage({ fields }: PageProps): ReactNode {
       <PageHead title={t('nav')} hint={t('hint')} />
       <IncidentNotices fits={({ module }) => module === access.module} />
       <Panel title={t('files')}>
-        <Loaded query={useAnswer(access, 'list')}>
+        <Loaded query={fileQuery}>
           {(rows) => (
             <Table
               label="files"
@@ -62,7 +63,7 @@ export function AccessPage({ fields }: PageProps): ReactNode {
           )}
         </Loaded>
       </Panel>
-      <UnusedNames />
+      {fileQuery.data?.length === 0 ? null : <UnusedNames />}
       <Traffic search={fields['search'] ?? ''} />
       <LaggingProcesses />
       <Tokens />
