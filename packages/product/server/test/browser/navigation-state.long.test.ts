@@ -2,6 +2,9 @@
 /** Tests in a real Chromium that dialogs, drafts and pages of lists belong to what the address names. */
 import assert from 'node:assert/strict'
 import { after, test, type TestContext } from 'node:test'
+import { createApp as createBareApp } from '@settee/boot'
+import { dynamicSettings } from '@settee/config'
+import { sidecarModule } from '@settee/mesh/internal/module'
 import { locks } from '@settee/state'
 import { until } from '@settee/test-support/until'
 import type { Page } from 'playwright-core'
@@ -99,4 +102,20 @@ test('a last page that has become empty gives way to the one before it', async (
   await confirm(await openDialog(page, 'Discard 1'))
   await until(() => mail.listDead().length === 50)
   await page.getByLabel('@0', { exact: true }).waitFor()
+})
+
+test('the search of sidecars stays usable when nothing matches', async (t) => {
+  const document = 'listeners: {web: {address: 0, routes: [{to: a}]}}\nupstreams: {a: 1}'
+  const app = createBareApp({ name: 'edge' }).use(sidecarModule({ hasControlPlane: true }))
+  const sidecar = await app
+    .use(dynamicSettings)
+    .start({ argv: [`--url=${site.url}`, '--mesh.document', document] })
+  t.after(() => sidecar.stop())
+  const page = await open(t, '/mesh')
+  const link = page.getByRole('link', { name: /^edge/ })
+  await link.waitFor()
+  await page.locator('.search-field input').fill('other')
+  await link.waitFor({ state: 'detached' })
+  await page.locator('.search-field input').fill('EDG')
+  await link.waitFor()
 })

@@ -16,7 +16,10 @@ interface Listed<Row> {
   readonly omittedCount: number
 }
 
-export function renderList({ sidecars, omittedCount }: Listed<SidecarRow>): string {
+export function renderList(
+  { sidecars, omittedCount }: Listed<SidecarRow>,
+  { text }: { readonly text?: string | undefined } = {},
+): string {
   const table = renderTable(sidecars, {
     columns: {
       name: nameOf,
@@ -29,7 +32,9 @@ export function renderList({ sidecars, omittedCount }: Listed<SidecarRow>): stri
     },
     uncut: ['name', 'id'],
     optional: ['failed', 'requests', 'ip'],
-    empty: 'No sidecar is connected. Start one with settee mesh run --url URL.',
+    empty: text
+      ? 'No sidecar matches.'
+      : 'No sidecar is connected. Start one with settee mesh run --url URL.',
     footnote(one) {
       const problems = problemsOf(one).map((name) => formatLabel(meshLabels, 'problem', name))
       return problems.length > 0 && `${one.id}: ${problems.join(', ')}`
