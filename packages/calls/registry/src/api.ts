@@ -151,7 +151,7 @@ const ServiceRequest = v.object({ dataId, ...scopeFields })
 export type ServiceRequest = ShownBy<typeof ServiceRequest>
 
 const limit = v.optional(requestFields.whole('Maximum number of entries; by default all.'))
-const offset = v.optional(requestFields.whole('Number of entries to skip.'), 0)
+const skip = v.optional(requestFields.whole('Number of entries to skip.'), 0)
 const force = requestFields.flag('Do it even if a service is left without a provider.')
 /** The services that have no provider after a change. */
 const unserved = v.array(v.string())
@@ -172,7 +172,7 @@ const contract = defineContract('settee.Registry', {
       text: optionalText('Only services whose name or group contains this text.'),
       withoutProvider: requestFields.flag('Only services that have no provider.'),
       limit,
-      offset,
+      skip,
     }),
     response: v.array(ServiceSummary),
   }),
@@ -196,7 +196,7 @@ const contract = defineContract('settee.Registry', {
       ...ServiceRequest.entries,
       text: optionalText('Only entries whose address or application contains this text.'),
       limit,
-      offset,
+      skip,
     }),
     response: ServiceDetail,
   }),

@@ -169,13 +169,13 @@ function renderServices(services: readonly ServiceSummary[]): string {
 
 function renderService(
   service: ServiceDetail,
-  request?: { limit?: number | undefined; offset?: number },
+  request?: { limit?: number | undefined; skip?: number },
 ): string {
   const { dataId, group, version, changedAt, endpoints, subscribers } = service
   const { namespace, namesakes, silentNodes } = service
   const omitted = (count: number, shown: readonly unknown[]): string | false =>
     shown.length === request?.limit &&
-    describeOmitted(count - shown.length - (request.offset ?? 0), '--text')
+    describeOmitted(count - shown.length - (request.skip ?? 0), '--text')
   return paragraphs(
     renderFields({ service: dataId, namespace, group, version, changed: formatInstant(changedAt) }),
     section('Endpoints', renderEndpoints(endpoints)),
@@ -300,7 +300,7 @@ async function showService(
     await runDefault()
   } catch (error) {
     if (!isSetteeError(error) || error.details?.['status'] !== 404) throw error
-    const { dataId: _dataId, text: _text, limit: _limit, offset: _offset, ...scope } = request
+    const { dataId: _dataId, text: _text, limit: _limit, skip: _skip, ...scope } = request
     const name = String(request['dataId'])
     const services = await client.call(registryApi.methods.services, scope)
     const matches = [...new Set(services.map(({ dataId }) => dataId))].filter(

@@ -50,7 +50,7 @@ function ServiceView({ name }: { readonly name: Service }): ReactNode {
   const query = useAnswer(
     registry,
     'service',
-    { ...name, text, limit: rowLimit + 1, offset: 0 },
+    { ...name, text, limit: rowLimit + 1, skip: 0 },
     true,
   )
   useTitle(labelOf(dataId, name))
@@ -137,8 +137,8 @@ function Rows<Row extends { readonly address: string }>(
 ): ReactNode {
   const { title, columns, service, text } = props
   const { dataId, namespace, group } = service
-  const { cursor: offset = 0, pager } = usePages<number>(text)
-  const request = { dataId, namespace, group, text, limit: rowLimit + 1, offset }
+  const { cursor: skip = 0, pager } = usePages<number>(text)
+  const request = { dataId, namespace, group, text, limit: rowLimit + 1, skip }
   const rows = props.rowsOf(useAnswer(registry, 'service', request, true).data ?? service)
   return (
     <>
@@ -148,7 +148,7 @@ function Rows<Row extends { readonly address: string }>(
         rows={withKeys(rows.slice(0, rowLimit))}
         rowKey={({ key }) => key}
       />
-      {pager(rows.length > rowLimit ? offset + rowLimit : undefined)}
+      {pager(rows.length > rowLimit ? skip + rowLimit : undefined)}
     </>
   )
 }

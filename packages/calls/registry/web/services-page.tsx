@@ -40,8 +40,8 @@ export function ServicesPage({ fields }: PageProps): ReactNode {
   const columns = useServiceColumns()
   const withoutProvider = fields['withoutProvider'] === 'yes' || undefined
   const listKey = JSON.stringify([namespace, text, withoutProvider])
-  const { cursor: offset = 0, pager } = usePages<number>(listKey)
-  const request = { text, namespace, withoutProvider, limit: rowLimit + 1, offset }
+  const { cursor: skip = 0, pager } = usePages<number>(listKey)
+  const request = { text, namespace, withoutProvider, limit: rowLimit + 1, skip }
   const query = useAnswer(registry, 'services', request, true)
   return (
     <>
@@ -55,16 +55,16 @@ export function ServicesPage({ fields }: PageProps): ReactNode {
       )}
       <Loaded query={query}>
         {(services) =>
-          services.length + offset > 0 ? (
+          services.length + skip > 0 ? (
             <StillList
-              key={`${listKey} ${offset} ${query.isPlaceholderData}`}
+              key={`${listKey} ${skip} ${query.isPlaceholderData}`}
               rows={services.slice(0, rowLimit)}
               rowKey={keyOf}
             >
               {(rows) => (
                 <>
                   <RecordTable label={t('nav')} columns={columns} rows={rows} rowKey={keyOf} />
-                  {pager(services.length > rowLimit ? offset + rowLimit : undefined)}
+                  {pager(services.length > rowLimit ? skip + rowLimit : undefined)}
                 </>
               )}
             </StillList>

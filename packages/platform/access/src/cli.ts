@@ -69,10 +69,10 @@ export const cli: ModuleCli<typeof accessApi.methods> = {
           : paragraphs('Accepted these names:', renderUnused(rows)),
     },
     traffic: {
-      render: ({ since, overflowCount, rowCount, rows }, { offset }) =>
+      render: ({ since, overflowCount, rowCount, rows }, { skip }) =>
         paragraphs(
           renderTraffic(rows),
-          describeOmitted(rowCount - rows.length - offset, '--search or --outcome'),
+          describeOmitted(rowCount - rows.length - skip, '--search or --outcome'),
           `Observed since ${formatInstant(since)}.`,
           overflowCount > 0 &&
             `${overflowCount} attempts are missing, because a limit was reached.`,

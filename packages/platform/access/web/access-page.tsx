@@ -126,8 +126,8 @@ function UnusedNames(): ReactNode {
 function Traffic({ search }: { readonly search: string }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
-  const { cursor: offset = 0, pager } = usePages<number>(search)
-  const query = useAnswer(access, 'traffic', { search, limit: trafficLimit, offset }, true)
+  const { cursor: skip = 0, pager } = usePages<number>(search)
+  const query = useAnswer(access, 'traffic', { search, limit: trafficLimit, skip }, true)
   const mark = (count: number, tone: 'bad' | 'waiting') =>
     count === 0 ? null : <Label tone={tone}>{format.count(count)}</Label>
   const cells: Cells<TrafficRow> = {
@@ -155,7 +155,7 @@ function Traffic({ search }: { readonly search: string }): ReactNode {
               {t('since', { time: format.time(since, now) })}
             </p>
             <Table label="traffic" empty="noTraffic" cells={cells} rows={rows} keyOf={keyOf} />
-            {pager(offset + trafficLimit < rowCount ? offset + trafficLimit : undefined)}
+            {pager(skip + trafficLimit < rowCount ? skip + trafficLimit : undefined)}
           </>
         )}
       </Loaded>

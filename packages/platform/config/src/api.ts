@@ -276,7 +276,7 @@ const contract = defineContract('settee.Config', {
     summary: 'Show the settings, instances and rollout of an application.',
     request: v.object({
       ...applicationFields,
-      offset: v.optional(wholeNumber('Number of instances to skip; up to 200 are shown.'), 0),
+      skip: v.optional(wholeNumber('Number of instances to skip; up to 200 are shown.'), 0),
     }),
     response: ApplicationView,
   }),
@@ -378,7 +378,7 @@ const contract = defineContract('settee.Config', {
     summary: 'List the documents of all groups, most recently changed first.',
     request: v.object({
       limit: countUpTo(10_000, 500),
-      offset: v.optional(wholeNumber('Number of documents to skip.'), 0),
+      skip: v.optional(wholeNumber('Number of documents to skip.'), 0),
     }),
     response: v.array(DocumentRow),
   }),

@@ -50,7 +50,7 @@ export const cli: ModuleCli<typeof configApi.methods> = {
       render: (changes) => renderKeyChanges(changes).join('\n') || 'No differences.',
     },
     documents: {
-      render: (documents, { limit, offset }) =>
+      render: (documents, { limit, skip }) =>
         paragraphs(
           renderTable(documents, {
             columns: {
@@ -63,7 +63,7 @@ export const cli: ModuleCli<typeof configApi.methods> = {
             },
             empty: 'No documents.',
           }),
-          documents.length === limit && `For more documents, add --offset ${offset + limit}.`,
+          documents.length === limit && `For more documents, add --skip ${skip + limit}.`,
         ),
     },
     document: {

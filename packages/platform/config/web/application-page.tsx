@@ -95,9 +95,9 @@ function Instances({ view }: { readonly view: ApplicationView }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
   const { application, namespace, instanceCount: count } = view
-  const { cursor: offset, pager } = usePages<number>()
-  const page = useAnswer(config, 'show', { application, namespace, offset }, true).data ?? view
-  const nextOffset = (offset ?? 0) + instancePageSize
+  const { cursor: skip, pager } = usePages<number>()
+  const page = useAnswer(config, 'show', { application, namespace, skip }, true).data ?? view
+  const nextSkip = (skip ?? 0) + instancePageSize
   const columns: readonly Column<InstanceRow>[] = [
     {
       key: 'id',
@@ -157,7 +157,7 @@ function Instances({ view }: { readonly view: ApplicationView }): ReactNode {
           rowKey={({ id }) => id}
         />
       )}
-      {pager(nextOffset < count ? nextOffset : undefined)}
+      {pager(nextSkip < count ? nextSkip : undefined)}
     </Panel>
   )
 }

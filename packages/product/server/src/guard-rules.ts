@@ -14,7 +14,7 @@ export const guard: Module = guardServer(({ modules, changes }) => {
   return {
     async read(name) {
       const { version, isRollingOut, settings } = await show(
-        { ...name, offset: 0 },
+        { ...name, skip: 0 },
         { by: '', why: '', describe() {} },
       )
       return {

@@ -28,12 +28,11 @@ const names = ['a', 'b', 'c', 'd', 'e']
 async function assertPages(
   expected: readonly string[],
   read: (page: Fields) => Promise<readonly string[]>,
-  cursor = 'skip',
 ): Promise<void> {
   const whole = await read({})
   assert.deepEqual(whole.toSorted(), expected)
   for (let start = 0; start <= whole.length + 1; start += 2)
-    assert.deepEqual(await read({ limit: 2, [cursor]: start }), whole.slice(start, start + 2))
+    assert.deepEqual(await read({ limit: 2, skip: start }), whole.slice(start, start + 2))
 }
 
 test('the endpoints and subscribers of a service', async () => {
@@ -47,12 +46,8 @@ test('the endpoints and subscribers of a service', async () => {
   const read = (page: Fields) => site.call('registry.service', { dataId: 'stock', ...page })
   await until(async () => (await read({})).subscribers.filter((one) => one.isUpToDate).length === 5)
   for (const list of ['endpoints', 'subscribers'])
-    await assertPages(
-      names,
-      async (page) => (await read(page))[list].map((one) => one.application),
-      'offset',
-    )
-  assert.partialDeepStrictEqual(await read({ text: '127.0.0.2:', limit: 1, offset: 4 }), {
+    await assertPages(names, async (page) => (await read(page))[list].map((one) => one.application))
+  assert.partialDeepStrictEqual(await read({ text: '127.0.0.2:', limit: 1, skip: 4 }), {
     endpointCount: 5,
     endpoints: [{ address: '127.0.0.2:5' }],
   })
@@ -65,7 +60,7 @@ test('documents that were published at the same time', async () => {
     await own.call('config.publish', { dataId, group: 'BANK', content: '1' })
   const read = async (page: Fields) =>
     (await own.call('config.documents', page)).map((one) => one.dataId)
-  await assertPages(names, read, 'offset')
+  await assertPages(names, read)
 })
 
 test('the locks and sequences that match a filter', async () => {
@@ -118,7 +113,7 @@ test('access traffic with equal counts', async () => {
     return (await guarded.get(`/access/traffic?${query}`)).rows.map(({ resource }) => resource)
   }
   await until(async () => (await read({})).length === 5, { intervalMs: 50 })
-  await assertPages(topics, read, 'offset')
+  await assertPages(topics, read)
 })
 
 test('sidecars, which are filtered before the list is cut', async () => {

@@ -50,19 +50,19 @@ export function VersionsPanel({ view }: { readonly view: ApplicationStatus }): R
 export function InstancesPanel({ view }: { readonly view: ApplicationStatus }): ReactNode {
   const { t } = useMessages(pageMessages)
   const { application, namespace, instanceCount: count, unreadable } = view
-  const { cursor: offset = 0, pager } = usePages<number>()
-  const nextOffset = offset + instancePageSize
+  const { cursor: skip = 0, pager } = usePages<number>()
+  const nextSkip = skip + instancePageSize
   if (count === 0 && unreadable.length > 0) return null
   return (
     <Panel title={t('instances')} aside={count}>
       {count === 0 ? (
         <p className="quiet">{t('noInstances')}</p>
-      ) : offset === 0 ? (
+      ) : skip === 0 ? (
         <InstanceTable instances={view.instances} />
       ) : (
-        <LaterInstances request={{ application, namespace, offset }} />
+        <LaterInstances request={{ application, namespace, skip }} />
       )}
-      {pager(nextOffset < count ? nextOffset : undefined)}
+      {pager(nextSkip < count ? nextSkip : undefined)}
     </Panel>
   )
 }
@@ -71,7 +71,7 @@ function LaterInstances(props: {
   readonly request: {
     readonly application: string
     readonly namespace: string
-    readonly offset: number
+    readonly skip: number
   }
 }): ReactNode {
   const query = useAnswer(applications, 'instances', props.request)

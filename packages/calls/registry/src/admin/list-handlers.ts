@@ -25,13 +25,13 @@ const largeRefreshMs = 5000
 
 export function createListHandlers(ctx: Context, server: RegistryServer): Handlers {
   return {
-    async services({ text = '', withoutProvider, limit = Infinity, offset, ...scope }) {
+    async services({ text = '', withoutProvider, limit = Infinity, skip, ...scope }) {
       const [isInScope, lowerCaseText] = [matching(scope), text.trim().toLowerCase()]
       return (await listServices(ctx, server))
         .filter((one) => isInScope(nameOfRequest(one)))
         .filter(({ dataId, group }) => `${dataId} ${group}`.toLowerCase().includes(lowerCaseText))
         .filter(({ endpointCount }) => !withoutProvider || endpointCount === 0)
-        .slice(offset, offset + limit)
+        .slice(skip, skip + limit)
     },
     async totals() {
       const services = await listServices(ctx, server)
@@ -108,10 +108,10 @@ async function describeService(
   request: ServiceRequest & {
     readonly text?: string | undefined
     readonly limit?: number | undefined
-    readonly offset: number
+    readonly skip: number
   },
 ): Promise<ServiceDetail> {
-  const { dataId, text = '', limit = Infinity, offset } = request
+  const { dataId, text = '', limit = Infinity, skip } = request
   const [datum] = findServices(data, request)
   const { namespace, group } = datum ? serviceNameOf(datum) : nameOfRequest(request)
   const peers = await askPeers(ctx, { dataId, namespace, group })
@@ -133,11 +133,11 @@ async function describeService(
       .filter(isWanted)
       // A change of an endpoint must not move its row.
       .toSorted((one, other) => (one.address < other.address ? -1 : 1))
-      .slice(offset, offset + limit),
+      .slice(skip, skip + limit),
     subscribers: subscribers
       .filter(isWanted)
       .toSorted((one, other) => Number(one.isUpToDate) - Number(other.isUpToDate))
-      .slice(offset, offset + limit),
+      .slice(skip, skip + limit),
     silentNodes: peers.silentNodes,
     namesakes: findServices(data, { dataId })
       .filter((one) => one !== datum)

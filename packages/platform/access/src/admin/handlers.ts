@@ -59,7 +59,7 @@ export function createHandlers(components: Components): Handlers {
       })
       return rows
     },
-    traffic({ search, outcome, limit, offset }) {
+    traffic({ search, outcome, limit, skip }) {
       const { since, overflowCount, rows: allRows } = reports.collectTraffic()
       const matching = allRows
         .filter(({ caller, resource }) => caller.includes(search) || resource.includes(search))
@@ -68,7 +68,7 @@ export function createHandlers(components: Components): Handlers {
           (a, b) => b.refused - a.refused || b.wouldRefuse - a.wouldRefuse || b.allowed - a.allowed,
         )
       const rows = matching
-        .slice(offset, offset + limit)
+        .slice(skip, skip + limit)
         .map(({ lastRefusedAt: _last, refusedSince: _since, ...row }) => row)
       return { since, overflowCount, rowCount: matching.length, rows }
     },

@@ -48,7 +48,7 @@ function serveSettings(components: Components) {
         .toSorted((a, b) => (idOf(a.key) < idOf(b.key) ? -1 : 1))
         .map((document) => summarize(components, document)),
     show: (request) =>
-      describeApplication(components, requireDocument(components, keyOf(request)), request.offset),
+      describeApplication(components, requireDocument(components, keyOf(request)), request.skip),
     set: (request, call) => setValues(components, documentToChange(request), request, call),
     unset(request, call) {
       const values = Object.fromEntries(request.keys.map((key) => [key, null]))
@@ -169,12 +169,12 @@ function serveDocuments(components: Components) {
       const options = { ...withVersion(request, document), type }
       return commitVersion(components, document, contentAt(document, request.to), options, call)
     },
-    documents: ({ limit, offset }) =>
+    documents: ({ limit, skip }) =>
       [...store.documents.values()]
         .filter((one) => contentOf(one) !== null)
         .map((one) => describeDocument(one, versionOf(one)!))
         .toSorted((a, b) => b.at - a.at)
-        .slice(offset, offset + limit),
+        .slice(skip, skip + limit),
     document(request) {
       const document = requireDocument(components, request)
       const { atVersion = document.version } = request

@@ -48,7 +48,7 @@ export function summarize({ tracker }: Components, document: Document): Applicat
 export function describeApplication(
   components: Components,
   document: Document,
-  offset: number,
+  skip: number,
 ): ApplicationView {
   const values = parseValues(contentOf(document))
   const undeclaredSetting = { default: '', type: '', summary: '', schema: null }
@@ -70,7 +70,7 @@ export function describeApplication(
       })),
     instances: instances
       .toSorted((a, b) => Number(a.state === 'applied') - Number(b.state === 'applied'))
-      .slice(offset, offset + instancePageSize),
+      .slice(skip, skip + instancePageSize),
     rollout: document.rollout === undefined ? null : describeRollout(components, document),
   }
 }

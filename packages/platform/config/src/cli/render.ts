@@ -31,11 +31,11 @@ export function renderApplications(applications: ApiResponse<'applications'>): s
 
 export function renderApplication(
   response: ApiResponse<'show'>,
-  request?: { offset?: number },
+  request?: { skip?: number },
 ): string {
   const { application, namespace, version, settings, instances, rollout } = response
   const outsideNote = response.isRollingOut ? ' (previous version)' : ''
-  const nextOffset = (request?.offset ?? 0) + instances.length
+  const nextSkip = (request?.skip ?? 0) + instances.length
   return paragraphs(
     renderFields({ application, namespace, version }),
     section('Settings', renderSettings(settings)),
@@ -54,7 +54,7 @@ export function renderApplication(
         note: (one) => one.refusal,
       }),
     ),
-    nextOffset < response.instanceCount && `For more instances, add --offset ${nextOffset}.`,
+    nextSkip < response.instanceCount && `For more instances, add --skip ${nextSkip}.`,
     rollout !== null && section('Rollout', renderRollout(rollout)),
   )
 }

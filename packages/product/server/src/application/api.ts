@@ -117,7 +117,7 @@ export type ApplicationDetail = ShownBy<typeof ApplicationDetail>
 export const instancePageSize = 200
 
 const { text, whole } = requestFields
-const offset = v.optional(whole('Number of instances to skip; up to 200 are shown.'), 0)
+const skip = v.optional(whole('Number of instances to skip; up to 200 are shown.'), 0)
 const applicationFields = {
   application: text('Name of the application, such as stock.', 1024),
   namespace: v.optional(
@@ -135,13 +135,13 @@ export const applicationApi = defineContract('settee.Application', {
   show: method({
     http: 'GET /applications/:application',
     summary: 'Show the instances, traffic, contracts, consumers and jobs of an application.',
-    request: v.object({ ...applicationFields, offset }),
+    request: v.object({ ...applicationFields, skip }),
     response: ApplicationDetail,
   }),
   instances: method({
     http: 'GET /applications/:application/instances',
     summary: 'List the instances of an application, and the incidents that they report.',
-    request: v.object({ ...applicationFields, offset }),
+    request: v.object({ ...applicationFields, skip }),
     response: ApplicationStatus,
   }),
   startup: method({

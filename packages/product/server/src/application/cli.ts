@@ -22,12 +22,12 @@ export const cli: ModuleCli<typeof applicationApi.methods> = {
         paragraphs(renderApplications(items), renderUnreadable(unreadable)),
     },
     show: {
-      render: (view, { offset }) =>
-        paragraphs(renderStatus(view, offset), renderWork(view), renderUnreadable(view.unreadable)),
+      render: (view, { skip }) =>
+        paragraphs(renderStatus(view, skip), renderWork(view), renderUnreadable(view.unreadable)),
     },
     instances: {
-      render: (view, { offset }) =>
-        paragraphs(renderStatus(view, offset), renderUnreadable(view.unreadable)),
+      render: (view, { skip }) =>
+        paragraphs(renderStatus(view, skip), renderUnreadable(view.unreadable)),
     },
     startup: {
       render: ({ instance, durationMs, stages }) =>
@@ -127,12 +127,9 @@ function formatTraffic(traffic: NonNullable<ApplicationRow['traffic']>): string 
   return `${rate}/min, ${percent} % failed, p99 ${formatMs(p99Ms)}`
 }
 
-function renderStatus(
-  view: ApplicationStatus & Partial<ApplicationDetail>,
-  offset: number,
-): string {
+function renderStatus(view: ApplicationStatus & Partial<ApplicationDetail>, skip: number): string {
   const { application, namespace, versions, instances, traffic, settings } = view
-  const nextOffset = offset + instances.length
+  const nextSkip = skip + instances.length
   return paragraphs(
     renderFields({
       application,
@@ -156,7 +153,7 @@ function renderStatus(
       }),
     ),
     section('Instances', renderInstances(instances)),
-    nextOffset < view.instanceCount && `For more instances, add --offset ${nextOffset}.`,
+    nextSkip < view.instanceCount && `For more instances, add --skip ${nextSkip}.`,
   )
 }
 

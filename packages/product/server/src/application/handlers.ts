@@ -46,9 +46,9 @@ export function createHandlers(ctx: AppContext): Handlers {
     },
     async instances(request) {
       const { sources, directory, found } = await lookUp(request)
-      return statusOf(found, directory, sources, request.offset)
+      return statusOf(found, directory, sources, request.skip)
     },
-    async show({ application, namespace, offset }) {
+    async show({ application, namespace, skip }) {
       const sources = new Sources(ctx)
       const { directory, map } = await readAll(sources)
       const found = directory.find(application, namespace)
@@ -61,7 +61,7 @@ export function createHandlers(ctx: AppContext): Handlers {
       // If a module cannot be read, the application may exist.
       if (sources.unreadable.length === 0) requireKnown(directory, found)
       return {
-        ...statusOf(found, directory, sources, offset),
+        ...statusOf(found, directory, sources, skip),
         traffic: trafficOf(map, application),
         ...work,
         limits:
@@ -125,12 +125,12 @@ function statusOf(
   found: Application,
   directory: Directory,
   sources: Sources,
-  offset: number,
+  skip: number,
 ): ApplicationStatus {
   const namespaces = directory.namespacesOf(found.application)
   const otherNamespaces = namespaces.filter((namespace) => namespace !== found.namespace)
   const status = describeStatus(found)
-  const instances = status.instances.slice(offset, offset + instancePageSize)
+  const instances = status.instances.slice(skip, skip + instancePageSize)
   return { ...status, instances, otherNamespaces, unreadable: sources.unreadable }
 }
 
