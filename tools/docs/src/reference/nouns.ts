@@ -43,7 +43,7 @@ const sectionFolders: Readonly<Record<string, string>> = {
 
 /** Returns the English name of the noun's section in the console; undefined if it has none. */
 export function readSectionName(noun: string): string | undefined {
-  const pattern = `packages/*/${sectionFolders[noun] ?? `${noun}/web`}/{card-texts.ts,messages.ts,section.tsx}`
+  const pattern = `packages/*/${sectionFolders[noun] ?? `${noun}/web`}/{card-messages.ts,card-texts.ts,messages.ts,section.tsx}`
   return globSync(pattern, { cwd: rootDirectory })
     .toSorted()
     .map((path) => /\bnav: '([^']+)'/.exec(readFileSync(join(rootDirectory, path), 'utf8'))?.[1])
