@@ -48,6 +48,7 @@ async function damage(folder: string, text: string): Promise<void> {
   await file.write('####', buffer.indexOf(text))
 }
 
+const intactJournal = createTemporaryFolder(owner)
 const lostMessage = /Lost: 1 message.*orders +@1 .* order-2\n/s
 
 before(async () => {
@@ -56,7 +57,7 @@ before(async () => {
     await ask(`/config/documents/fee${n}/publish`, { group: 'bank', content: `costs ${n}` })
   }
   // The start of the incident about the damage would be a further record of the stream `config`.
-  cpSync(at('live/journal'), at('keep/journal'), { recursive: true })
+  cpSync(at('live/journal'), intactJournal, { recursive: true })
   await damage('live/mq', 'parcel 2')
 })
 
@@ -82,6 +83,7 @@ test('mq quarantine lists the damaged message, and quarantines it unless it is a
 })
 
 test('repair leaves a journal with a lost record as it is until keep or drop is chosen', async () => {
+  cpSync(intactJournal, at('keep/journal'), { recursive: true })
   mkdirSync(at('keep/mq'))
   await damage('keep/journal', 'costs 2')
   cpSync(at('keep'), at('drop'), { recursive: true })
