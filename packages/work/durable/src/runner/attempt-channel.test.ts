@@ -34,15 +34,3 @@ it("the time of entries follows when the control plane's clock is set back", asy
   await request(0, -600_000)
   assert.equal(channel.entryTime, startAt - 600_000)
 })
-
-it('a request that waits for a restart of the control plane does not delay the time of entries', async () => {
-  const { clock, channel, request } = open()
-  await request(5000)
-  assert.equal(channel.entryTime, clock.now())
-})
-
-it('a response that is delayed on its way back does not set the time back', async () => {
-  const { clock, channel, request } = open()
-  await request(5000, -5000)
-  assert.equal(channel.now, clock.now())
-})

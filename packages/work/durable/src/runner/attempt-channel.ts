@@ -29,8 +29,6 @@ const listenPauseMs = 1000
 const requestBackoff = { minMs: 100, maxMs: 2000 }
 /** If the time goes back by more than this, the control plane's clock was set. */
 const maxCorrectionMs = 60_000
-/** A slower response says little about the time, because the request may have waited for a restart. */
-const maxPreciseRequestMs = 200
 
 export class AttemptChannel {
   /** The control plane's time in its last response. */
@@ -42,8 +40,8 @@ export class AttemptChannel {
   readonly attempt: Attempt
   readonly clock: Clock
   readonly #sources: ChannelSources
-  /** The local monotonic time that is taken to be {@link confirmedAt}. */
-  #confirmedMs: number
+  /** The local monotonic time at which the request for that response was sent. */
+  #requestSentMs: number
   #lastEntryTime = 0
   #isListening = false
   #attributes: AttributeWriter | undefined
@@ -55,7 +53,7 @@ export class AttemptChannel {
     this.attempt = attempt
     this.clock = sources.clock
     this.confirmedAt = startAt
-    this.#confirmedMs = attempt.startMs
+    this.#requestSentMs = attempt.startMs
   }
 
   /**
@@ -64,12 +62,12 @@ export class AttemptChannel {
    * delayed in transit.
    */
   get now(): number {
-    return this.confirmedAt + Math.floor(this.clock.monotonic() - this.#confirmedMs)
+    return this.confirmedAt + Math.floor(this.clock.monotonic() - this.#requestSentMs)
   }
 
   /**
-   * The time for a new entry of the history. {@link now} is ahead by the transit time of the last
-   * request, until the next response corrects it. This time does not go back with it, so that entries stay in order.
+   * The time for a new entry of the history. After a slow request, {@link now} is ahead until the next
+   * response corrects it. This time does not go back with it, so that entries stay in order.
    */
   get entryTime(): number {
     const { now } = this
@@ -125,7 +123,8 @@ export class AttemptChannel {
     const requestSentMs = this.clock.monotonic()
     const at = await this.attempt.eager!.propose(checkpoint)
     if (at === undefined || this.attempt.stopReason !== undefined) return false
-    this.#confirm(at, requestSentMs)
+    this.confirmedAt = at
+    this.#requestSentMs = requestSentMs
     return true
   }
 
@@ -148,7 +147,8 @@ export class AttemptChannel {
         if (attempt.stopReason !== undefined) break
         // Only a response with the new signals confirms the time.
         if (response!.at === undefined) return response!
-        this.#confirm(response!.at, requestSentMs)
+        this.confirmedAt = response!.at
+        this.#requestSentMs = requestSentMs
         this.hasFailedToListen = false
         return response!
       } catch (error) {
@@ -159,19 +159,6 @@ export class AttemptChannel {
       }
     }
     throw attempt.stopReason
-  }
-
-  /**
-   * The control plane has read `at` at some moment of the request. Its start is assumed, so that no
-   * sleep ends early. After a slow request, the previous estimate stays as far as it fits `at`.
-   */
-  #confirm(at: number, requestSentMs: number): void {
-    const receivedMs = this.clock.monotonic()
-    const elapsedMs = receivedMs - requestSentMs
-    const ageMs =
-      elapsedMs <= maxPreciseRequestMs ? elapsedMs : Math.min(Math.max(this.now - at, 0), elapsedMs)
-    this.confirmedAt = at
-    this.#confirmedMs = receivedMs - ageMs
   }
 
   /** Ends the current wait, if there is one. */

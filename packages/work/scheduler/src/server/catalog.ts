@@ -4,7 +4,8 @@
  * edits override the declaration until they are reset.
  */
 import { messageOf } from '@settee/kit/internal'
-import { dropTimes, splitDueTimes, type ResumeResult } from '../core/catch-up.ts'
+import { dropTimes, keepsTimes, splitDueTimes, type ResumeResult } from '../core/catch-up.ts'
+import { managerOf } from '../protocol/job-name.ts'
 import { policy as policies, timing as timings, type Content } from '../core/commands.ts'
 import { shortageOf, withFollowUpJobs } from '../core/limits.ts'
 import {
@@ -156,7 +157,9 @@ export class Catalog {
     const times = timetable
       ? splitDueTimes(job, timetable, now, shouldCatchUp)
       : { dropped: null, caughtUp: null }
-    if (times.dropped) await writer.submit('fire', dropTimes(job, times.dropped))
+    // What a catch-up leaves out stays a missed time if that is reported, or can still be run.
+    const staysMissed = shouldCatchUp && (keepsTimes(job) || managerOf(name) !== undefined)
+    if (times.dropped && !staysMissed) await writer.submit('fire', dropTimes(job, times.dropped))
     if (mayHaveDueTimes && !shouldCatchUp) {
       if (!timetable) {
         throw jobError(
