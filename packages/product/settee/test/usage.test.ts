@@ -256,6 +256,7 @@ test('several changes are sent with one reason, even if one of them is refused',
 test('--json loses no response of a repeated change, and stdout is one document', async (t) => {
   let requestCount = 0
   const url = await serveAnswers(t, (request, response) => {
+    if (request.method === 'GET') return answerAbsent(response)
     requestCount++
     const name = request.url!.split('/').at(-2)
     response.statusCode = name === 'gone' ? 404 : 200
