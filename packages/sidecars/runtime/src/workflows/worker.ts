@@ -61,6 +61,7 @@ export class WorkflowWorker {
       namespace: ctx.identity.namespace,
       items: this.items,
       link: new HistoryLink(link.caller),
+      connection: link.caller,
       clock: ctx.clock,
       random: ctx.random,
       turnTimeoutMs: config.limits.appTimeoutMs,

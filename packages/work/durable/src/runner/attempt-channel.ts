@@ -14,6 +14,8 @@ import { AttributeWriter } from './attribute-writer.ts'
 
 export interface ChannelSources {
   readonly link: Pick<HistoryApi, 'listen' | 'setAttributes'>
+  /** No request that is answered now was sent before the monotonic time `connectedMs`. */
+  readonly connection?: { readonly connectedMs: number | undefined }
   readonly clock: Clock
   readonly random: Random
 }
@@ -123,8 +125,7 @@ export class AttemptChannel {
     const requestSentMs = this.clock.monotonic()
     const at = await this.attempt.eager!.propose(checkpoint)
     if (at === undefined || this.attempt.stopReason !== undefined) return false
-    this.confirmedAt = at
-    this.#requestSentMs = requestSentMs
+    this.#confirm(at, requestSentMs)
     return true
   }
 
@@ -147,8 +148,7 @@ export class AttemptChannel {
         if (attempt.stopReason !== undefined) break
         // Only a response with the new signals confirms the time.
         if (response!.at === undefined) return response!
-        this.confirmedAt = response!.at
-        this.#requestSentMs = requestSentMs
+        this.#confirm(response!.at, requestSentMs)
         this.hasFailedToListen = false
         return response!
       } catch (error) {
@@ -159,6 +159,12 @@ export class AttemptChannel {
       }
     }
     throw attempt.stopReason
+  }
+
+  /** A request that has waited for a restart of the control plane was sent only after the reconnect. */
+  #confirm(at: number, requestedMs: number): void {
+    this.confirmedAt = at
+    this.#requestSentMs = Math.max(requestedMs, this.#sources.connection?.connectedMs ?? -Infinity)
   }
 
   /** Ends the current wait, if there is one. */

@@ -61,6 +61,7 @@ export function orchestrate(
       uses: usesOf(ctx),
       stepDefaults,
       api: linkOf(ctx),
+      connection: linkOf(ctx).caller,
       // Only a saga with a slow step or with attributes loads this.
       link: limitListens(async () =>
         (await import('@settee/scheduler/internal/histories')).historyLinkOf(ctx),

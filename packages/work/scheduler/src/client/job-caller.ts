@@ -10,14 +10,18 @@ export class JobCaller extends Caller {
   /** Set if the application runs sagas or workflows. */
   eagerStarts: EagerStarts | undefined
   partitions: PartitionClient | undefined
+  /** When the connection was last opened. Undefined with partitions, which have further connections. */
+  connectedMs: number | undefined
   #wantsPartitions = false
 
   constructor(protocol: Protocol, options: CallerOptions) {
     // If the code cannot be loaded, the scheduler forwards the requests.
-    const onGreeting = (greeting: string): void =>
-      void this.#usePartitions(greeting !== '', options).catch((error: unknown) =>
+    const onGreeting = (greeting: string): void => {
+      this.connectedMs = greeting === '' ? options.clock.monotonic() : undefined
+      this.#usePartitions(greeting !== '', options).catch((error: unknown) =>
         options.log.warn(error),
       )
+    }
     super(protocol, { ...options, onGreeting })
   }
 

@@ -2,7 +2,7 @@
 import type { AppContext } from '@settee/boot/internal'
 import { stepDefaultsOf } from '@settee/durable/internal'
 import type { Handler } from '@settee/scheduler/internal'
-import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
+import { linkOf, HandledRun, workerOf } from '@settee/scheduler/internal/durable'
 import { allowEagerStarts } from '@settee/scheduler/internal/eager'
 import { serveInspections } from '@settee/scheduler/internal/inspections'
 import { historyLinkOf } from '@settee/scheduler/internal/histories'
@@ -28,6 +28,7 @@ export function createHandler(
     uses,
     stepDefaults,
     link,
+    connection: linkOf(ctx).caller,
     runs: link,
     clock,
     random,
