@@ -151,8 +151,10 @@ const modulesWithStatuses = ['saga', 'workflow']
 
 function Difference({ change: { module, before, after } }: { readonly change: Change }): ReactNode {
   const translateMessage = useModuleMessage()
+  const texts = findModule(useSections(), module)?.messages.en ?? {}
+  // Any other value, such as a list of ids, must stay as it is.
   const label = (value: string): string =>
-    modulesWithStatuses.includes(module)
+    modulesWithStatuses.includes(module) && Object.hasOwn(texts, `status.${value}`)
       ? translateMessage({ module, message: value }, `status.${value}`)
       : value
   return (

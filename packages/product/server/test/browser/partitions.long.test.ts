@@ -81,6 +81,11 @@ test('the failures of all partitions are one incident, one list and one bulk ret
   await page.goto(`${url}/#/changes`)
   await see(page, /Requested retry for 25 workflows/)
   await see(page, /Drained the node at/)
+  await page
+    .locator('ins')
+    .getByText(/^p-\d+, /)
+    .first()
+    .waitFor()
   await assertFits(page, 'partitions-changes')
   await openDialog(page, 'Revert')
   await confirm(page)
