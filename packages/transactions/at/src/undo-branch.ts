@@ -80,9 +80,9 @@ export interface UndoWork {
 export interface UndoDialect {
   /**
    * Runs `work` in a new local transaction, with settings under which every value of an undo log is
-   * unambiguous, regardless of the application's settings.
+   * unambiguous, regardless of the application's settings. Set `hasPreview` if `work` calls `preview`.
    */
-  inTransaction(work: (undo: UndoWork) => Promise<void>): Promise<void>
+  inTransaction(work: (undo: UndoWork) => Promise<void>, hasPreview?: boolean): Promise<void>
   /** Whether a retry cannot succeed, as when a constraint rejects a restored row. */
   isPermanentFailure(error: unknown): boolean
   /** Whether a late phase one has written its undo row concurrently. */
@@ -112,7 +112,10 @@ export async function undoBranch(
   const options = { maxUndoLength: limits.maxUndoLength, choice, digest }
   for (let remainingAttempts = maxAttempts - 1; ; remainingAttempts--) {
     try {
-      await dialect.inTransaction((work) => undoInTransaction(dialect, work, branch, options))
+      await dialect.inTransaction(
+        (work) => undoInTransaction(dialect, work, branch, options),
+        digest !== undefined,
+      )
       return BranchStatus.PhaseTwo_Rollbacked
     } catch (error) {
       const report = dirtyReportOf(branch, error)

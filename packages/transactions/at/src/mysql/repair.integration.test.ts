@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
+import mysql from 'mysql2'
 import { until } from '@settee/test-support/until'
 import { BranchStatus, repairChoices, type DirtyRows } from '@settee/tx/internal/resource'
 import { checkRepairOfChangedRows, walletSchema } from '../../test/support/repair-cases.ts'
@@ -41,6 +42,8 @@ async function makeDirty(context: TestContext, inside: string, outside: string) 
   return {
     fixture,
     dirty,
+    xid,
+    branchId,
     states: { before: untouched[0], after: changed[0], now: (await rowsOf(fixture))[0] },
     other: untouched[1],
     decide: (choice: (typeof repairChoices)[number]) =>
@@ -171,4 +174,39 @@ test('a repair overwrites only the values that the operator has seen', async (co
       return xid
     },
   })
+})
+
+test('under READ COMMITTED, nobody inserts a row between the check of a repair and its write', async (context) => {
+  const outside = `INSERT INTO item SET id = 1, name = 'Cy'`
+  const { fixture, dirty, xid, branchId } = await makeDirty(context, 'DELETE FROM item', outside)
+  const { plain, resource } = fixture
+  const other = await plain.getConnection()
+  await other.query('DO GET_LOCK(DATABASE(), 0); SET innodb_lock_wait_timeout = 1')
+  // Pooled connections share this base class with plain ones.
+  const prototype = Object.getPrototypeOf(mysql.Connection.prototype)
+  const { addCommand } = prototype
+  const configured = new WeakSet()
+  // The repair pauses after its check, until `other` releases the named lock.
+  context.mock.method(prototype, 'addCommand', function (command) {
+    if (command.sql !== undefined && !configured.has(this)) {
+      configured.add(this)
+      this.query('SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED', () => {})
+    }
+    addCommand.call(this, command)
+    if (command.sql === 'ROLLBACK TO SAVEPOINT settee_preview')
+      this.query('DO GET_LOCK(DATABASE(), 30)', () => {})
+    return command
+  })
+  const data = JSON.stringify({ repair: { choice: 'before', digest: dirty.digest } })
+  const repair = resource.rollbackBranch(xid, branchId, 'before', data)
+  const paused = `SELECT 1 FROM information_schema.PROCESSLIST WHERE DB = DATABASE() AND INFO LIKE 'DO GET_LOCK%'`
+  await until(async () => (await fixture.rows(paused)).length > 0)
+  const errno = await other.query(`INSERT INTO item SET id = 2, name = 'Di'`).then(
+    () => undefined,
+    (error) => error.errno,
+  )
+  await other.query('DO RELEASE_LOCK(DATABASE())')
+  other.release()
+  assert.equal(await repair, BranchStatus.PhaseTwo_Rollbacked)
+  assert.equal(errno, 1205, 'the insert waits for the repair')
 })

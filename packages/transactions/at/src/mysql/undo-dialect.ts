@@ -22,10 +22,12 @@ import { createRecordUndoer } from './undo-statement.ts'
 
 export function createUndoDialect(environment: AtEnvironment, source: OwnConnections): UndoDialect {
   return {
-    inTransaction: (work) =>
-      withSession(source, (session) =>
-        inTransaction(session, () => work(createUndoWork(environment, session))),
-      ).catch((error: unknown) => {
+    inTransaction: (work, hasPreview) =>
+      withSession(source, async (session) => {
+        // Without gap locks, a row that the preview finds absent could be inserted before the undo.
+        if (hasPreview) await session.run('SET TRANSACTION ISOLATION LEVEL REPEATABLE READ')
+        await inTransaction(session, () => work(createUndoWork(environment, session)))
+      }).catch((error: unknown) => {
         // If a table was altered, the next attempt reloads its metadata.
         invalidateTables(environment, error)
         throw error
