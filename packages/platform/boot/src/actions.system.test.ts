@@ -91,6 +91,11 @@ test('of many operators who have seen the same state, one acts; a script needs t
   assert.equal(await post('level', { level: 500 }), 2)
 })
 
+test('an action without a precondition refuses one instead of ignoring it', async (t) => {
+  const { post } = await startValve(t)
+  assert.equal(await post('flush', { level: 1, ifMatch: 0 }), 'SETTEE_HTTP_BAD_REQUEST')
+})
+
 test('a subject that cannot be read is neither changed nor taken for changed', async (t) => {
   const { valve, post, list } = await startValve(t)
   await post('level', { level: 1 })

@@ -141,7 +141,9 @@ export class ActionRunner {
   }
 
   async #checkPrecondition({ ifMatch }: Action, subject: Subject | undefined): Promise<void> {
-    if (ifMatch === undefined || subject === undefined) return
+    if (ifMatch === undefined) return
+    if (subject === undefined)
+      throw bootError('SETTEE_HTTP_BAD_REQUEST', 'this action cannot check "ifMatch"; leave it out')
     const current = await readSubject(this.#running, subject)
     if (isDeepStrictEqual(current, ifMatch)) return
     if (ifMatch === null) throw bootError('SETTEE_HTTP_CHANGED', bootCatalog.format('boot.exists'))
