@@ -20,6 +20,7 @@ import type { Column, PageProps } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { CertificateRow, FileRow, InstanceRow, TokenRow, TrafficRow } from '../src/api.ts'
 import type { UnusedRow } from '../src/api.ts'
+import { fromQueueName } from '../src/core/queue-names.ts'
 import { shortNameOf } from '../src/core/resource-names.ts'
 import { access } from './api.ts'
 import { pageMessages } from './page-messages.ts'
@@ -166,8 +167,9 @@ function Traffic({ search }: { readonly search: string }): ReactNode {
 /** A database has the name that rules use for it, followed by its location. */
 function Resource({ action, resource, member }: TrafficRow): ReactNode {
   const isDatabase = action === 'register' && resource.startsWith('jdbc:')
-  const name = isDatabase ? shortNameOf(resource) : resource
-  const detail = name === resource ? member : resource.slice('jdbc:'.length)
+  const isInQueue = ['send', 'consume', 'consumeGroup'].includes(action)
+  const name = isDatabase ? shortNameOf(resource) : isInQueue ? fromQueueName(resource) : resource
+  const detail = isDatabase && name !== resource ? resource.slice('jdbc:'.length) : member
   return (
     <span className="breakable">
       <UserText text={name} /> <span className="quiet">{detail}</span>

@@ -28,7 +28,7 @@ const sourcePatterns = [
   'packages/base/kit/src/**/*.ts',
   'packages/calls/registry/src/{admin/scope,core/drains,health/instance}.ts',
   'packages/calls/registry/src/protocol/{endpoint,instance-checks}.ts',
-  'packages/platform/access/src/core/resource-names.ts',
+  'packages/platform/access/src/core/{queue-names,resource-names}.ts',
   'packages/platform/boot/src/{archive-api,for-operators,path-fields,preconditions}.ts',
   'packages/platform/config/src/protocol/status.ts',
   'packages/platform/guard/src/{dashboard-rules,rules}.ts',

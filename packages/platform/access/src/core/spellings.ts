@@ -1,22 +1,10 @@
 /** Translates the names that users write into those under which listeners check a right. */
 import { accessNameOf, documentOwnerOf, type AccessAction } from '@settee/kit/internal'
+import { fromQueueName, toQueueName } from './queue-names.ts'
 import { listRules, sectionOf, type Rule, type RuleFile } from './rule-file.ts'
 
 const queueNamePattern = /^[\w%|-]*$/
 const parametersPattern = /(?<=[\w$])\([\w$.;<>?[\], ]*\)$/
-
-/**
- * Percent-encodes the characters that the queue refuses: `orders.paid` becomes `orders%2Epaid`.
- * Different names stay different, and `%DLQ%shop` stays as it is.
- */
-export function toQueueName(name: string): string {
-  return name.replaceAll(/[^\w%|-]|%(?=[\dA-F]{2})/gu, (character) =>
-    Array.from(
-      new TextEncoder().encode(character),
-      (byte) => `%${byte.toString(16).toUpperCase().padStart(2, '0')}`,
-    ).join(''),
-  )
-}
 
 /** The name under which the listeners check the resource or `prefix*` that a user has written. */
 export function checkedNameOf(action: AccessAction, written: string): string {
@@ -48,15 +36,7 @@ export function checkedMethodOf(written: string): string {
 
 /** The reverse of {@link checkedNameOf} for the topics and groups of a runtime. */
 export function writtenNameOf(action: AccessAction, checked: string): string {
-  if (sectionOf[action] !== 'topics' && sectionOf[action] !== 'groups') return checked
-  try {
-    const name = checked.replaceAll(/(?:%[\dA-F]{2})+/g, (bytes) => decodeURIComponent(bytes))
-    return /^[\p{L}\p{N}_.:/-]+$/u.test(name) && checkedNameOf(action, name) === checked
-      ? name
-      : checked
-  } catch {
-    return checked
-  }
+  return ['topics', 'groups'].includes(sectionOf[action]) ? fromQueueName(checked) : checked
 }
 
 /** The rules at the places where the listeners look for them. */

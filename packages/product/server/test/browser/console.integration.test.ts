@@ -344,11 +344,12 @@ describe('the console in Chromium', () => {
     await post('rules/shop', { values: { topics: { audit: { send: [] } } } })
     await post('tokens', { service: 'billing' })
     const caller = { name: '<b>mail</b>', verifiedBy: 'certificate', credential: '' } as const
-    for (const topic of ['news', 'audit'])
+    for (const topic of ['order%2Epaid', 'audit'])
       controlPlane.context.access.permission('send', topic).check(caller)
     const database = 'jdbc:postgresql://db:5432/ledger'
     controlPlane.context.access.permission('register', database).check(caller)
     await open('/access')
+    await expectText(/send\s+order\.paid/)
     await expectText(/ledger postgresql:\/\/db:5432\/ledger/)
     const first = page.getByRole('table', { name: 'Observed traffic' }).locator('tbody tr').first()
     assert.match(await first.innerText(), /<b>mail<\/b>\s+send\s+audit/)
