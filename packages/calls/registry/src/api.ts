@@ -151,7 +151,6 @@ const ServiceRequest = v.object({ dataId, ...scopeFields })
 export type ServiceRequest = ShownBy<typeof ServiceRequest>
 
 const limit = v.optional(requestFields.whole('Maximum number of entries; by default all.'))
-const skip = v.optional(requestFields.whole('Number of entries to skip.'), 0)
 const force = requestFields.flag('Do it even if a service is left without a provider.')
 /** The services that have no provider after a change. */
 const unserved = v.array(v.string())
@@ -160,7 +159,7 @@ const weight = v.pipe(
   requestFields.whole('Share of the calls; the default weight is 100, and 0 means no calls.'),
   v.maxValue(maxWeight),
 )
-const { ifVersion, dryRun } = requestFields
+const { ifVersion, dryRun, skip } = requestFields
 const none = v.object({})
 
 const contract = defineContract('settee.Registry', {

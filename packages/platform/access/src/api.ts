@@ -203,7 +203,7 @@ const contract = defineContract('settee.Access', {
         v.pipe(Outcome, v.description('Only traffic that has had this outcome.')),
       ),
       limit: countUpTo(50_000, 200),
-      skip: v.optional(whole('Number of rows to skip.'), 0),
+      skip: requestFields.skip,
     }),
     response: v.object({
       since: v.number(),

@@ -65,6 +65,7 @@ const defaultFields = {
 export class ChangeMachine implements StateMachine<string, void> {
   readonly changes = new Map<number, StoredChange>()
   lastId = 0
+  /** @internal */
   readonly pendingIds = new Set<number>()
   readonly #maxChanges: number
   #base = origin

@@ -7,6 +7,7 @@ import {
   countUpTo,
   forOperators,
   hiddenText,
+  requestFields,
   withPreconditions,
   type Mask,
   type ShownBy,
@@ -378,7 +379,7 @@ const contract = defineContract('settee.Config', {
     summary: 'List the documents of all groups, most recently changed first.',
     request: v.object({
       limit: countUpTo(10_000, 500),
-      skip: v.optional(wholeNumber('Number of documents to skip.'), 0),
+      skip: requestFields.skip,
     }),
     response: v.array(DocumentRow),
   }),
