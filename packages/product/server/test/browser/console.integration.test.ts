@@ -349,7 +349,7 @@ describe('the console in Chromium', () => {
     const database = 'jdbc:postgresql://db:5432/ledger'
     controlPlane.context.access.permission('register', database).check(caller)
     await open('/access')
-    await expectText(/send\s+order\.paid/)
+    await expectText(/^\s*order\.paid\s*$/)
     await expectText(/ledger postgresql:\/\/db:5432\/ledger/)
     const first = page.getByRole('table', { name: 'Observed traffic' }).locator('tbody tr').first()
     assert.match(await first.innerText(), /<b>mail<\/b>\s+send\s+audit/)
