@@ -101,10 +101,14 @@ const openers: Readonly<Record<string, (database: string) => Promise<Opened>>> =
     let reserved: postgresJs.ReservedSql | undefined
     return {
       async query(sql) {
-        if (sql === 'BEGIN') reserved = await root.reserve()
+        if (sql === 'BEGIN') reserved ??= await root.reserve()
         await (reserved ?? root).unsafe(sql)
       },
-      end: () => root.end({ timeout: 0 }),
+      // With a timeout, postgres.js leaves a rejection unhandled if a connection is still opening.
+      end() {
+        reserved?.release()
+        return root.end()
+      },
     }
   },
   mysql2: async (database) =>
