@@ -12,6 +12,7 @@ import { erase } from './erase.ts'
 import { stripLog } from './failure-log.ts'
 import {
   activateQueued,
+  addCall,
   cancelAll,
   endFiringIfDone,
   dropRun,
@@ -32,6 +33,9 @@ import { reopen } from '../histories/core/starts.ts'
 import { launchOrRestart } from '../histories/core/restarts.ts'
 import { prepareRun } from '../histories/core/run-numbers.ts'
 import { addSignalId, extend, hasSignal } from './history.ts'
+import { jobStatusOf } from './job-status.ts'
+import { callKeyed, useKeys } from './keyed-calls.ts'
+import { holderOf, releaseKey } from './keys.ts'
 import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { adoptLayout, identify } from './partitions/transitions.ts'
@@ -63,7 +67,7 @@ export function applyRecord(state: State, { at, steadyMs, commands }: JournalRec
 /** Keeps the ids of a command whose work is stored, by this command or by an earlier one. */
 function storeIds({ keptIds }: State, kind: Kind, content: Content<Kind>, result: number): void {
   const isForWorkflow = kind === 'launch' || kind === 'post'
-  const verdict = isForWorkflow ? historyResults[result] : result > 0 && 'stored'
+  const verdict = isForWorkflow ? historyResults[result] : result !== 0 && 'stored'
   if (verdict !== 'stored' && verdict !== 'duplicate' && verdict !== 'different') return
   // Such a start has lost a race, and its input is not stored.
   if (verdict === 'different' && (content as Content<'launch'>).signal === undefined) return
@@ -81,6 +85,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
 
   erase,
   keepIds: () => 1,
+  useKeys,
+  callKeyed,
   claim: storeClaims,
   dismiss: (state, content) => state.reports.dismiss(content),
 
@@ -160,6 +166,11 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   due(state, { firing: id }) {
     const firing = state.firings.get(id)
     if (firing?.phase !== 'deferred') return 0
+    if (firing.scheduledAt > state.at && holderOf(firing)?.mode === 'debounce') {
+      // It was postponed after this command had been decided.
+      state.notifyFiring(firing)
+      return 0
+    }
     fire(state, firing)
     return 1
   },
@@ -171,6 +182,14 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     cancelAll(state, firings, 'cancelled')
     const isForAll = content.firing === 0 && !content.isDeadOnly
     return firings.length + (isForAll ? cancelStubs(state, state.jobs.get(content.job)) : 0)
+  },
+
+  cancelWaiting(state, { job }) {
+    const firings = firingsOf(state, { job, firing: 0 }).filter((one) =>
+      ['deferred', 'waiting'].includes(jobStatusOf(one)!),
+    )
+    cancelAll(state, firings, 'cancelled')
+    return firings.length + cancelStubs(state, state.jobs.get(job))
   },
 
   retry(state, content) {
@@ -207,6 +226,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const earlier = run.attempts
     run.attempts =
       earlier.length === 0 ? [attempt] : earlier.slice(1 - maxStoredAttempts).concat([attempt])
+    const { job, id: firing } = run.firing
+    if (holderOf(run.firing)?.mode !== 'unfinished') releaseKey(state, job, firing)
     state.notifyRun(run)
     return 1
   },
@@ -310,15 +331,7 @@ const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {
 
 /** @param name the key under which the enqueue id is remembered. */
 function enqueue(state: State, name: string, content: Content<'call'>): number {
-  const { job, key, cause, at } = content
-  if (!mayCreate(state, job, key)) return 0
-  const firing = makeFiring(++state.lastFiringId, state.jobOf(job), cause, at || state.at, content)
-  state.recentCalls.set(name, firing.id)
-  addOpenFiring(state, firing)
-  if (firing.history !== undefined) state.notify('onDurableEnqueued', firing)
-  if (at > state.at) state.notifyFiring(firing)
-  else fire(state, firing)
-  return firing.id
+  return mayCreate(state, content.job, content.key) ? addCall(state, name, content) : 0
 }
 
 function markJobChanged(state: State, job: Job): number {

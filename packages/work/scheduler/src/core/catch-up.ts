@@ -117,8 +117,8 @@ export function findDueTimes(job: Job, timetable: Timetable, now: number): TimeR
 }
 
 /** Whether the job's next time depends on a firing that has not ended. */
-export function isWaitingForFiringEnd({ timing, backlog }: Job): boolean {
-  return timing.fixedDelayMs > 0 && (backlog?.timedCount ?? 0) > 0
+export function isWaitingForFiringEnd({ timing, backlog, hasUnfinishedFiring }: Job): boolean {
+  return hasUnfinishedFiring || (timing.fixedDelayMs > 0 && (backlog?.timedCount ?? 0) > 0)
 }
 
 /**

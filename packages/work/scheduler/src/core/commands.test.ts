@@ -37,6 +37,18 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
   const claims = [{ tag: 't', limit: { name: 'b', perKey: 1 }, key: 'k', isHeld: true }]
   siblings.apply('claim', { job: 'a', firing: 2, token: 3, sequence: 4, statedAt: 5, claims })
   siblings.apply('keepIds', { ids: [{ name: 'a/k', contentHash: 7, untilMs: 9 }] })
+  siblings.apply('useKeys', { job: 'a' })
+  const call = {
+    job: 'a',
+    cause: 'call',
+    key: 'k',
+    payload: 'p',
+    trace: 't',
+    at: 2000,
+    priority: 9,
+  }
+  siblings.apply('callKeyed', { ...call, keying: { key: 'u', mode: 'debounce', maxDelayMs: 5 } })
+  siblings.apply('cancelWaiting', { job: 'a' })
   const last = new Map<string, ReturnType<typeof read>>(
     [
       siblings,

@@ -16,6 +16,8 @@ import {
   type ValueOf,
 } from '@settee/kit/internal/fields'
 import { checkpoint } from '../protocol/durable.ts'
+import { keying } from '../protocol/keys.ts'
+import { payloadText } from '../protocol/payload-field.ts'
 import { evictionCommandFields } from './eviction/commands.ts'
 import { eraseFields } from './erase.ts'
 import { historyCommandFields, prepareRunFields } from '../histories/core/commands.ts'
@@ -62,6 +64,9 @@ export const policy = cachedJsonField(defaultPolicy, {
   owner: undefined,
   hasHeaderKeys: undefined,
   limit: undefined as never,
+  batch: undefined as never,
+  hasOnFailure: undefined,
+  schedule: undefined,
 })
 export const specFields = { timing, policy, payload: text, declared: text, edits: text }
 const attempt = { run: uint, token: uint }
@@ -69,15 +74,16 @@ const attempt = { run: uint, token: uint }
 const firings = { job: text, firing: uint }
 
 /** An enqueue. An `at` of 0 means now. */
-const call = struct({
+const callFields = {
   job: text,
   cause: oneOf(causes),
   key: text,
-  payload: text,
+  payload: payloadText,
   trace: text,
   at: uint,
   priority: uint,
-})
+}
+const call = struct(callFields)
 
 /** New kinds are added at the end. */
 const fields = {
@@ -103,7 +109,13 @@ const fields = {
   split: struct({ run: uint, homes: list(text) }),
   start: struct({ ...attempt, worker: text, silenceMs: uint }),
   timeout: struct(attempt),
-  end: struct({ ...attempt, ending: oneOf(endings), pauseMs: uint, text, traceId: text }),
+  end: struct({
+    ...attempt,
+    ending: oneOf(endings),
+    pauseMs: uint,
+    text: payloadText,
+    traceId: text,
+  }),
   save: struct({ ...attempt, checkpoint }),
   signal: struct({ firing: uint, signalId: text, text, maxLength: uint }),
   /** Written only when a time fires again after the shard count of its job has changed. */
@@ -122,6 +134,10 @@ const fields = {
   withIds: newIds,
   /** Does nothing but store its `ids`. */
   keepIds: struct({}),
+  useKeys: struct({ job: text }),
+  callKeyed: struct({ ...callFields, keying }),
+  /** Cancels the firings of a job that are deferred or waiting. */
+  cancelWaiting: struct({ job: text }),
 }
 
 export type Kind = Exclude<keyof typeof fields, 'withIds'>

@@ -49,7 +49,7 @@ export function addToEnded(state: State, firing: Firing): void {
   if (firing.history === undefined) firing.payload = toEndedPayload(firing.payload)
   if (firing.results.length > 0) firing.results = []
   firing.trace = keepSearchTerms(firing.trace)
-  for (const run of runs) run.result = ''
+  if (firing.cause === 'time' || firing.cause === 'step') for (const run of runs) run.result = ''
   entries.push(firing)
   if (hasOwnList && firing.history !== undefined) return trimBySize(state, entries)
   const maxRuns = hasOwnList ? Math.min(runBudget / ended.size, maxListLength) : sharedListLength

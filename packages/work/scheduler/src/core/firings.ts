@@ -4,8 +4,12 @@ import { keepAttributes, readAttributes, withAttributes } from '../protocol/attr
 import type { AttributeUpdate } from '../protocol/attributes.ts'
 import { maxShards } from '../protocol/worker-api.ts'
 import { indexAttributes } from './attributes.ts'
+import { callName } from './call-ids.ts'
+import type { Content } from './commands.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { addToEnded } from './ended-lists.ts'
+import { buildFailureCall, buildFollowUp, buildScheduledEnqueue } from './follow-ups.ts'
+import { failureOf, type FiringContent } from './follow-ups.ts'
 import { retireWorkflow } from '../histories/core/ended.ts'
 import {
   hasUnseenSignal,
@@ -14,15 +18,15 @@ import {
   sizeOfWorkflow,
 } from '../histories/core/history.ts'
 import { indexDurable, isOver, lengthOf, createHistory } from './history.ts'
+import { KeyTable } from './key-table.ts'
+import { releaseKey } from './keys.ts'
 import { settleClaims } from './permits/transitions.ts'
 import { reportEnd } from './report-sources.ts'
-import { Backlog, hasSucceeded, keyOf } from './state.ts'
+import { Backlog, hasSucceeded } from './state.ts'
 import type { Firing, FiringPhase, Job, ShardRun, State } from './state.ts'
 
 /** How long a handler has to end after its signal is aborted. */
 export const stopLimitMs = 30_000
-/** The key of a follow-up firing is hashed if it is longer than this. */
-const maxKeyLength = 1000
 /**
  * The maximum number of active shards per job; further firings stay queued. The limit is needed
  * because an enqueue is accepted before its shard count is known.
@@ -30,14 +34,12 @@ const maxKeyLength = 1000
 const maxActiveShards = 100_000
 const emptyList = [] as const
 
-type Content = Partial<Pick<Firing, 'key' | 'priority' | 'payload' | 'results' | 'trace'>>
-
 export function makeFiring(
   id: number,
   job: Job,
   cause: Firing['cause'],
   scheduledAt: number,
-  content: Content = {},
+  content: FiringContent = {},
 ): Firing {
   const { key = '', priority = 0, payload = '', results = emptyList, trace = '' } = content
   // prettier-ignore
@@ -73,6 +75,26 @@ export function addOpenFiring(state: State, firing: Firing): Firing {
   return firing
 }
 
+/** @param name the key under which the enqueue id is remembered. */
+export function addCall(state: State, name: string, content: Content<'call'>): number {
+  const { job, cause, at } = content
+  const firing = makeFiring(++state.lastFiringId, state.jobOf(job), cause, at || state.at, content)
+  state.recentCalls.set(name, firing.id)
+  addOpenFiring(state, firing)
+  if (firing.history !== undefined) state.notify('onDurableEnqueued', firing)
+  if (at > state.at) state.notifyFiring(firing)
+  else fire(state, firing)
+  return firing.id
+}
+
+/** Gives a firing that has not started the payload and the trace of a later enqueue. */
+export function replaceContent(state: State, firing: Firing, content: Content<'call'>): void {
+  adjustSize(state, firing, -1)
+  firing.payload = content.payload
+  firing.trace = content.trace
+  adjustSize(state, firing, 1)
+}
+
 /** Makes a firing due. It becomes active as soon as the job's `overlap` option allows. */
 export function fire(state: State, firing: Firing, mustQueue = false): void {
   const { policy, backlog } = firing.job
@@ -103,7 +125,9 @@ function canActivate({ version, policy, backlog }: Job): boolean {
 }
 
 function activate(state: State, firing: Firing): void {
-  const { shards } = firing.job.policy
+  const { policy } = firing.job
+  if (policy.schedule !== undefined) return enqueueForSchedule(state, firing)
+  const shards = failureOf(firing) === undefined ? policy.shards : 1
   setPhase(firing, 'active')
   if (firing.runs.length > 0) reviveDeadRuns(state, firing)
   else makeRuns(state, firing, shards === 'all' ? 0 : shards, emptyList)
@@ -146,6 +170,7 @@ export function cancelAll(
   const activeFirings = firings.filter(({ phase }) => phase === 'active')
   for (const firing of [...firings.filter(({ phase }) => phase !== 'active'), ...activeFirings]) {
     firing.stop ||= why
+    releaseKey(state, firing.job, firing.id)
     for (const run of firing.runs) {
       if (run.phase === 'leased') stopRun(state, run, why)
       else if (run.phase !== 'done') dropRun(state, run)
@@ -182,11 +207,12 @@ export function endFiringIfDone(state: State, firing: Firing): void {
   if (state.claims.size > 0) settleClaims(state, firing, isDone && willResume && stop === '')
   if (isDone && willResume && stop === '') return suspend(state, firing)
   firing.endedAt = state.at
+  releaseKey(state, job, firing.id)
   if (isDone && !willResume) {
-    for (const name of job.policy.next) fireFollowUp(state, firing, state.jobOf(name))
+    fireNext(state, firing)
     reportEnd(state, firing)
     closeFiring(state, firing, 'succeeded')
-  } else if (stop === '') setPhase(firing, 'dead')
+  } else if (stop === '') markDead(state, firing)
   else closeFiring(state, firing, stop as FiringPhase)
   state.notifyFiring(firing)
   activateQueued(state, job)
@@ -231,16 +257,41 @@ export function replaceAttributes(
   return 1
 }
 
-function fireFollowUp(state: State, previous: Firing, job: Job): void {
-  const key = `${previous.job.name}/${keyOf(previous)}`
-  const followUp = makeFiring(++state.lastFiringId, job, 'step', previous.scheduledAt, {
-    key: key.length > maxKeyLength ? `step/${hash53(key)}` : key,
-    payload: job.payload === '' ? previous.payload || previous.job.payload : '',
-    results: previous.runs.map(({ result }) => result),
-    trace: previous.trace,
-  })
+function fireNext(state: State, firing: Firing): void {
+  if (failureOf(firing) !== undefined) return
+  for (const name of firing.job.policy.next) {
+    const job = state.jobOf(name)
+    fireFollowUp(state, firing, job, buildFollowUp(firing, job))
+  }
+}
+
+function markDead(state: State, firing: Firing): void {
+  setPhase(firing, 'dead')
+  if (firing.job.policy.hasOnFailure && failureOf(firing) === undefined)
+    fireFollowUp(state, firing, firing.job, buildFailureCall(firing))
+}
+
+function fireFollowUp(state: State, previous: Firing, job: Job, content: FiringContent): void {
+  const followUp = makeFiring(++state.lastFiringId, job, 'step', previous.scheduledAt, content)
   // Always queue: each follow-up has its own results, which a skip or a replacement would lose.
   fire(state, addOpenFiring(state, followUp), true)
+}
+
+/** The schedule has no next time until the new firing has ended. */
+function enqueueForSchedule(state: State, firing: Firing): void {
+  const { job: schedule, scheduledAt } = firing
+  const job = state.jobOf(schedule.policy.next[0]!)
+  const content = buildScheduledEnqueue(firing)
+  const enqueued = makeFiring(++state.lastFiringId, job, 'call', scheduledAt, content)
+  const holder = { firing: enqueued.id, id: content.key, latestAt: 0, revision: 0 }
+  job.keys ??= new KeyTable()
+  job.keys.add({ ...holder, key: schedule.name, mode: 'unfinished' })
+  schedule.hasUnfinishedFiring = true
+  state.recentCalls.set(callName(job.name, content.key), enqueued.id)
+  fire(state, addOpenFiring(state, enqueued), true)
+  firing.endedAt = state.at
+  closeFiring(state, firing, 'succeeded')
+  state.notifyFiring(firing)
 }
 
 /** Removes a firing that has ended or is evicted. */

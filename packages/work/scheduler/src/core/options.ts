@@ -113,6 +113,15 @@ export interface Policy extends Required<Omit<JobOptions, keyof Timing | 'backof
    * an operator or release 0.2.0 has stored it.
    */
   readonly owner?: ScheduleOwner | undefined
+  /** Whether the handler takes a batch of runs, which share a slot of their worker. */
+  readonly batch?: true | undefined
+  /** Whether a firing that dies is followed by one that calls `onFailure`; see follow-ups.ts. */
+  readonly hasOnFailure?: true | undefined
+  /**
+   * Set for a schedule that an application has created; see server/schedules.ts. Each of its firings
+   * only enqueues the job in `next`, with this trace.
+   */
+  readonly schedule?: { readonly key: string; readonly trace: string } | undefined
   /** Written by the scheduler; not an option. See server/run-keys.ts. */
   readonly hasHeaderKeys?: true | undefined
 }

@@ -9,6 +9,7 @@
  */
 import { maxShards } from '../protocol/worker-api.ts'
 import { endedFiringsOf, mayHaveDroppedEnded } from './ended-lists.ts'
+import { failureOf } from './follow-ups.ts'
 import type { PastShards } from './options.ts'
 import type { Firing, Job, ShardRun, State } from './state.ts'
 
@@ -103,6 +104,6 @@ function hasBegun({ phase, runs }: Firing): boolean {
  * Whether a replay can repeat the firing. A replay repeats scheduled firings and their follow-up
  * jobs.
  */
-function canRepeat({ cause }: Firing): boolean {
-  return cause === 'time' || cause === 'step'
+function canRepeat(firing: Firing): boolean {
+  return firing.cause === 'time' || (firing.cause === 'step' && failureOf(firing) === undefined)
 }

@@ -126,10 +126,11 @@ export class Planner {
     for (let remaining = budget; remaining > 0 && this.#roundRobin.length > 0;) {
       const queue = this.#roundRobin.shift()!
       const { key, members } = roster.poolOf(queue.policy)
-      if (members.length === 0) continue
+      const needsWorker = queue.policy.schedule === undefined
+      if (needsWorker && members.length === 0) continue
       const job = queue.jobs.shift()!
       if (job.plan === 'due' && roster.poolOf(job.policy).key === key) {
-        if (roster.workersOf(job).length === 0 || mayFire?.(job) === false)
+        if ((needsWorker && roster.workersOf(job).length === 0) || mayFire?.(job) === false)
           this.#deniedJobs.add(job)
         else if (isRewinding?.(job) === true) this.#rewindingJobs.add(job)
         else remaining -= this.#fire(job, now)
@@ -169,7 +170,8 @@ export class Planner {
   /** Returns how many times were fired or missed. */
   #fire(job: Job, now: number): number {
     const { state, limits, decide, timetableOf } = this.#ports
-    const remainingFirings = maxTimedCount - (job.backlog?.timedCount ?? 0)
+    const maxCount = job.policy.schedule === undefined ? maxTimedCount : 1
+    const remainingFirings = maxCount - (job.backlog?.timedCount ?? 0)
     // Since the job became due, the clock may have gone back, or an operator may have retried a
     // firing.
     if (job.dueAt > now || isWaitingForFiringEnd(job)) this.plan(job)

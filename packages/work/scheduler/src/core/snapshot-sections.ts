@@ -3,6 +3,7 @@ import { refuseUnknownKind } from '@settee/kit/internal'
 import { list, text } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { attributeSection } from './attributes.ts'
+import { keySection } from './keys.ts'
 import { claimSection } from './permits/transitions.ts'
 import type { State } from './state.ts'
 
@@ -21,6 +22,7 @@ const sections: Readonly<Record<string, SnapshotSection>> = {
     write: (writer, { keptIds }) => keptIds.write(writer),
     read: (reader, { keptIds }) => keptIds.read(reader),
   },
+  keys: keySection,
   runs: {
     isUsed: (state) => state.hasRuns === true,
     write() {},

@@ -18,6 +18,7 @@ import {
 } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { storedSignals } from '../protocol/durable.ts'
+import { payloadText } from '../protocol/payload-field.ts'
 import { specFields } from './commands.ts'
 import { readStubs, refersToRows, writeStubs } from './eviction/snapshot.ts'
 import { addRows, storedRows, withoutRows } from './eviction/stored-rows.ts'
@@ -68,11 +69,11 @@ const attempt = struct({
 // prettier-ignore
 const run = struct({
   offset: uint, phase: oneOf(taskPhases), attempt: uint, token: uint, dueMs: uint, consumer: text, graceMs: uint,
-  reason: text, shard: uint, shardCount: uint, home: text, stop, result: text, attempts: list(attempt),
+  reason: text, shard: uint, shardCount: uint, home: text, stop, result: payloadText, attempts: list(attempt),
 })
 // prettier-ignore
 const firingFields = struct({
-  id: uint, cause: oneOf(causes), key: text, scheduledAt: uint, priority: uint, payload: text, results: list(text),
+  id: uint, cause: oneOf(causes), key: text, scheduledAt: uint, priority: uint, payload: payloadText, results: list(payloadText),
   trace: text, phase: oneOf(firingPhases), stop, endedAt: uint, count: uint, runs: list(run),
 })
 // prettier-ignore

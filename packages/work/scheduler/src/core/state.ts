@@ -15,6 +15,7 @@ import type { AttributeIndex } from './attribute-index.ts'
 import type { RowRef, StubOf } from './eviction/stub-page.ts'
 import { Stubs } from './eviction/stubs.ts'
 import { KeptIds } from './kept-ids.ts'
+import type { KeyTable } from './key-table.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
 import type { PartitionState } from './partitions/state.ts'
 import type { StoredClaims } from './permits/stored-claims.ts'
@@ -59,6 +60,10 @@ export interface Job {
    * Set only while the job has open firings. Most jobs have no open firings, so this saves memory.
    */
   backlog: Backlog | undefined
+  /** Undefined until the job is first enqueued with a key, or gets a schedule of its own. */
+  keys: KeyTable | undefined
+  /** For a schedule: whether the firing that it last enqueued is unfinished. It follows from the keys. */
+  hasUnfinishedFiring: boolean
   /** The planner's next time and state for this job. The journal stores neither field. */
   dueAt: number
   plan: 'none' | 'timed' | 'due' | 'firing' | 'crowded'
@@ -140,7 +145,8 @@ export interface Firing {
   readonly cause: (typeof causes)[number]
   /** The enqueue id. Empty for a scheduled firing; see {@link keyOf}. */
   readonly key: string
-  readonly scheduledAt: number
+  /** Only a debounced enqueue changes it. */
+  scheduledAt: number
   /** 0 means the job's priority. Likewise, an empty payload means the job's payload. */
   readonly priority: number
   payload: string
@@ -330,7 +336,7 @@ export function makeJob(id: number, name: string): Job {
   return {
     id, name, version: 0, timing: defaultTiming, policy: defaultPolicy, payload: '', declared: '', edits: '',
     isPaused: false, cursor: 0, firedAt: 0, backlog: undefined, dueAt: Infinity, plan: 'none',
-    checkedPool: undefined,
+    checkedPool: undefined, keys: undefined, hasUnfinishedFiring: false,
   }
 }
 

@@ -254,7 +254,9 @@ const historyKinds = new Set(
 
 /** Returns 0 for a command that has no text of unlimited length. */
 function measureHistoryBytes({ kind, content }: Command): number {
-  return historyKinds.has(kind) ? measureBytes(content) : 0
+  if (historyKinds.has(kind)) return measureBytes(content)
+  const { payload = '', text = '' } = content as Partial<Content<'call'> & Content<'end'>>
+  return payload.length + text.length > maxBatchSize / 2 ? measureBytes(content) : 0
 }
 
 function reject({ commandWaiters, batchWaiters }: Batch, error: Error): void {

@@ -44,6 +44,7 @@ import type { EvictionTuning } from './eviction/ports.ts'
 import { ImmediateStarts } from './immediate-starts.ts'
 import { findScheduleDenial } from './job-access.ts'
 import { WorkflowHistories } from '../histories/server/histories.ts'
+import { JobFirings } from './job-firings.ts'
 import { KnownIds } from './known-ids.ts'
 import { createMachine } from './machine.ts'
 import { ManagedJobs } from './managed-jobs.ts'
@@ -118,6 +119,7 @@ export class Scheduler {
   readonly histories: WorkflowHistories = new WorkflowHistories(this)
   readonly receipts = new Receipts(this)
   readonly openWork: OpenWork = new OpenWork(this)
+  readonly jobFirings: JobFirings = new JobFirings(this)
   readonly eviction: Eviction
   readonly permits: Permits
   /** Each returns ended firings whose rows must stay, because an archive has yet to read them. */

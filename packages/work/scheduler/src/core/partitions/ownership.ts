@@ -42,9 +42,9 @@ function hasLimit({ concurrency, group, overlap }: Policy): boolean {
 }
 
 /** Whether the firings of a job can be in different partitions without any change of behaviour. */
-export function isSpreadable({ declared, policy, timing }: Job): boolean {
+export function isSpreadable({ declared, policy, timing, keys }: Job): boolean {
   const isIndependent = !hasLimit(policy) && policy.next.length === 0 && policy.shards !== 'all'
-  return declared !== '' && isIndependent && !hasSchedule(timing)
+  return declared !== '' && isIndependent && !hasSchedule(timing) && keys === undefined
 }
 
 /** Returns the name under which the jobs that share a limit take turns; undefined without a limit. */

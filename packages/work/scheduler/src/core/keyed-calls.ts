@@ -1,0 +1,58 @@
+/** Applies the enqueues that have a key. */
+import { callName, idOfCall } from './call-ids.ts'
+import type { Content } from './commands.ts'
+import { addCall, replaceContent } from './firings.ts'
+import { KeyTable, type Holder } from './key-table.ts'
+import { mayCreate } from './partitions/ownership.ts'
+import type { Job, State } from './state.ts'
+
+/** From now on, the job's firings all go to one partition. */
+export function useKeys(state: State, { job: name }: Content<'useKeys'>): number {
+  const job = state.jobOf(name)
+  job.keys ??= new KeyTable()
+  state.notify('onJob', job)
+  return 1
+}
+
+/** Returns the holder that an enqueue would join. A new payload never joins a unique firing. */
+export function findHolder(
+  { keys }: Job,
+  { key, mode }: Content<'callKeyed'>['keying'],
+): Holder | undefined {
+  const holder = keys?.byKey.get(key)
+  return mode === 'debounce' && holder?.mode !== 'debounce' ? undefined : holder
+}
+
+/**
+ * Returns the number of the firing that has this enqueue id, and its negative if the enqueue has
+ * joined it now. Returns 0 if the id belongs to another partition, or the holder must be woken first.
+ */
+export function callKeyed(state: State, content: Content<'callKeyed'>): number {
+  const { key: id, keying, at } = content
+  const known = idOfCall(state, content.job, id)
+  if (known !== undefined) return known
+  if (!mayCreate(state, content.job, id)) return 0
+  const job = state.jobOf(content.job)
+  const name = callName(job.name, id)
+  const holder = findHolder(job, keying)
+  if (holder === undefined) {
+    const { key, mode, maxDelayMs } = keying
+    const [firing, latestAt] = [state.lastFiringId + 1, Math.max(state.at + maxDelayMs, at)]
+    job.keys ??= new KeyTable()
+    job.keys.add({ key, mode, firing, id, latestAt, revision: 0 })
+    return addCall(state, name, content)
+  }
+  if (keying.mode === 'debounce') {
+    const firing = state.firings.get(holder.firing)
+    if (firing === undefined) return 0
+    holder.revision++
+    replaceContent(state, firing, content)
+    // A firing that is due keeps its place in the queue.
+    if (firing.phase === 'deferred') {
+      firing.scheduledAt = Math.min(at, holder.latestAt)
+      state.notifyFiring(firing)
+    }
+  }
+  state.recentCalls.set(name, holder.firing)
+  return -holder.firing
+}
