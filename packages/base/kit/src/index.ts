@@ -229,3 +229,5 @@ export {
   type MessageDefinition,
 } from './message-catalog.ts'
 export { retry, type RetryOptions } from './time/retry.ts'
+export type { HandlerContext } from './handlers/handler-context.ts'
+export { refuse, retryAfter } from './handlers/handler-failure.ts'

@@ -57,3 +57,7 @@ export type { ScopePart, TransactionScope } from './request/transaction-scope.ts
 export { createAtFirstUse, isFirstUseInRequest } from './request/first-use.ts'
 export { noteAwaited, tolerateRefusal } from './request/tolerated-refusals.ts'
 export { findReleaseRefusal, isOlderRelease, previousRelease, release } from './release.ts'
+export { AttemptLog, maxAttemptLineLength } from './handlers/attempt-log.ts'
+export type { AttemptLine, AttemptNote } from './handlers/attempt-log.ts'
+export { findRepetitionMistake, isDecision, isRefusal } from './handlers/handler-failure.ts'
+export { handlerErrors, judgeFailure, maxRetryAfterMs } from './handlers/handler-failure.ts'

@@ -95,3 +95,4 @@ export {
 } from './module.ts'
 export { writeWhole } from './write-atomically.ts'
 export { adviseOnClose, adviseOnTls } from '@settee/wire/internal'
+export { wrapHandlers, type HandlerWrapper, type WrappedHandler } from './handler-wrappers.ts'

@@ -40,3 +40,4 @@ export {
   watchOutgoingRequests,
 } from './propagation/outgoing-requests.ts'
 export { joinRequest, type JoinedRequest } from './propagation/request-context.ts'
+export { handlerWrappersOf, type HandlerWrappers } from './handler-wrappers.ts'

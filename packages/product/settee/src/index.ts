@@ -25,6 +25,9 @@ export {
   type Resource,
   type RunningApp,
   type SettingsModule,
+  wrapHandlers,
+  type HandlerWrapper,
+  type WrappedHandler,
 } from '@settee/boot'
 export { serveHttp, type HttpCall, type HttpCaller } from '@settee/http'
 export {
@@ -37,6 +40,7 @@ export {
   withIdempotencyKey,
   type Caller,
   type ErrorFactory,
+  type HandlerContext,
   type RequestContext,
   type SetteeError,
 } from '@settee/kit'

@@ -1,20 +1,13 @@
 /** The error codes of steps and events. They begin with SETTEE_SAGA in workflows too. */
-import { defineErrors, type ErrorFactory, type SetteeError } from '@settee/kit/internal'
+import {
+  defineErrors,
+  handlerErrors,
+  type ErrorFactory,
+  type SetteeError,
+} from '@settee/kit/internal'
 
 export const stepErrors = {
-  SETTEE_SAGA_BAD_OPTION: {
-    retryable: false,
-    summary:
-      'A saga definition or an option is invalid. The message gives the position and the reason.',
-  },
-  SETTEE_SAGA_REFUSED: {
-    retryable: false,
-    summary: 'A step reports that it had no effect and that a retry would not help.',
-  },
-  SETTEE_SAGA_RETRY_AFTER: {
-    retryable: true,
-    summary: 'A step has failed, and has chosen the pause before its next attempt.',
-  },
+  ...handlerErrors,
   SETTEE_SAGA_UNRECORDED: {
     retryable: false,
     summary: "A compensation's barrier has no record of a step that may have taken effect.",
@@ -44,4 +37,3 @@ export function badOption(message: string): SetteeError {
 
 /** The longest text of a step's error in a history, in characters. */
 export const maxErrorLength = 500
-export const maxRetryAfterMs = 365 * 86_400_000

@@ -13,4 +13,4 @@ export {
 } from './definition/step-defaults.ts'
 export { attemptOptionNames, readStepOptions } from './definition/step-options.ts'
 export type { AttemptOptions, StepSettings } from './definition/step-options.ts'
-export { refuse, retryAfter, type Step } from './definition/step.ts'
+export type { Step } from './definition/step.ts'

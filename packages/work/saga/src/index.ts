@@ -1,5 +1,6 @@
 export { defineSaga } from './client/define.ts'
-export { refuse, retryAfter, sagaEvent } from '@settee/durable/internal'
+export { sagaEvent } from '@settee/durable/internal'
+export { refuse, retryAfter } from '@settee/kit/internal'
 export type { OrchestrateOptions, SagaEvent, Step, StepDefaults } from '@settee/durable/internal'
 export type { Stored } from '@settee/kit/internal'
 export type { Saga, SagaOptions, SagaStep, StepOptions, Steps } from './client/define.ts'

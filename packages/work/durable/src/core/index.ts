@@ -12,7 +12,6 @@ export {
   type Problem,
   type Report,
 } from './problem.ts'
-export { unwrapRetryAfter } from './retry-after.ts'
 export type { CallResult, StepEnding } from './step-ending.ts'
 export { classifyByPolicy, holdStep, retryPolicy } from './step-failure.ts'
 export { classifyFailure, classifyMistake, holdBadResult } from './step-mistakes.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { defineErrors } from '@settee/kit'
-import { refuse, retryAfter } from '../definition/step.ts'
+import { refuse, retryAfter } from '@settee/kit'
 import { withAskedPause } from './step-failure.ts'
 import { classifyFailure } from './step-mistakes.ts'
 

@@ -1,13 +1,6 @@
 /** Decides from the error of an attempt whether the step had an effect, and whether it is retried. */
-import {
-  causesOf,
-  describeError,
-  findSetteeError,
-  isExpectedError,
-  isSetteeError,
-} from '@settee/kit/internal'
+import { describeError, isRefusal, judgeFailure } from '@settee/kit/internal'
 import { maxErrorLength } from '../errors.ts'
-import { findAskedPause, unwrapRetryAfter } from './retry-after.ts'
 import type { StepEnding } from './step-ending.ts'
 
 /**
@@ -53,7 +46,8 @@ export function classifyByPolicy(
   now = 0,
 ): StepEnding {
   const { refusesOn } = policy
-  const error = describeError(unwrapRetryAfter(thrown), maxErrorLength)
+  const verdict = judgeFailure(thrown)
+  const error = describeError(verdict.error, maxErrorLength)
   if (isRefusal(thrown, refusesOn)) {
     // A refusal proves that the step had no effect only if no earlier attempt may have had an
     // effect. For example, "not enough money" may be caused by an earlier attempt that debited the
@@ -62,9 +56,9 @@ export function classifyByPolicy(
       return { status: 'failed', error, isHopeless: true }
     return { status: 'unknown', error, isHopeless: true, isRefusal: true }
   }
-  if (isDecision(findSetteeError(thrown))) return { status: 'unknown', error, isHopeless: true }
+  if (verdict.isFinal) return { status: 'unknown', error, isHopeless: true }
   const counted = earlier.filter(({ isUncounted }) => isUncounted !== true)
-  return applyPolicy(error, counted, policy, now, findAskedPause(thrown))
+  return applyPolicy(error, counted, policy, now, verdict.pauseMs)
 }
 
 /**
@@ -100,7 +94,7 @@ export function withAskedPause(
   thrown: unknown,
   earlier: readonly StepEnding[],
 ): StepEnding {
-  const askedMs = ending.retryMs === undefined ? findAskedPause(thrown) : undefined
+  const askedMs = ending.retryMs === undefined ? judgeFailure(thrown).pauseMs : undefined
   return askedMs === undefined ? ending : { ...ending, askedMs: slowDown(askedMs, earlier) }
 }
 
@@ -112,24 +106,4 @@ export function slowDown(pauseMs: number, { length }: readonly StepEnding[]): nu
 
 export function isMistake(ending: StepEnding): boolean {
   return ending.incident === 'mistake'
-}
-
-/**
- * Looks through wrappers, such as those of ORMs, but not through a declared error. Its own code
- * says what happened, and a step may have had an effect even though the cause had none.
- */
-function isRefusal(thrown: unknown, refusesOn: readonly string[]): boolean {
-  for (const error of causesOf(thrown)) {
-    if (refusesOn.some((code) => code === (error as { code?: unknown }).code)) return true
-    if (isSetteeError(error)) return error.code === 'SETTEE_SAGA_REFUSED'
-  }
-  return false
-}
-
-/** Whether the application has declared the error as final, or other work has failed for good. */
-export function isDecision(error: unknown): boolean {
-  if (!isSetteeError(error)) return false
-  return (
-    isExpectedError(error) || ['SETTEE_SAGA_FAILED', 'SETTEE_WORKFLOW_FAILED'].includes(error.code)
-  )
 }

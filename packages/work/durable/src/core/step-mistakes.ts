@@ -1,8 +1,9 @@
 /** The errors of Settee that prove a mistake in the code or the deployment. The manual lists them. */
-import { describeError, errorsWithin, isSetteeError, type SetteeError } from '@settee/kit/internal'
+import { describeError, errorsWithin, isDecision, isRefusal } from '@settee/kit/internal'
+import { findSetteeError, isSetteeError, type SetteeError } from '@settee/kit/internal'
 import { maxErrorLength } from '../errors.ts'
 import type { StepEnding } from './step-ending.ts'
-import { classifyByPolicy, holdStep, isDecision, isMistake } from './step-failure.ts'
+import { classifyByPolicy, holdStep, isMistake } from './step-failure.ts'
 import { retryPolicy, slowDown } from './step-failure.ts'
 
 /** The same code would only repeat its work and fail again, so no timer retries the step. */
@@ -65,7 +66,7 @@ export const retriedMistakes: ReadonlySet<string> = new Set([
 /** Like `classifyByPolicy`, but a mistake waits for a fix, unless the step has refused. */
 export const classifyFailure: typeof classifyByPolicy = (thrown, earlier, policy, now) => {
   const ending = classifyByPolicy(thrown, earlier, policy, now)
-  if (ending.isHopeless === true && ending.incident === undefined) return ending
+  if (isRefusal(thrown, policy.refusesOn) || isDecision(findSetteeError(thrown))) return ending
   return classifyMistake(thrown, earlier, policy.refusesOn) ?? ending
 }
 

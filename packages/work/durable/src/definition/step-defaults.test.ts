@@ -7,7 +7,7 @@ import { classifyFailure } from '../core/step-mistakes.ts'
 import { badOption } from '../errors.ts'
 import { checkStepDefaults } from './step-defaults.ts'
 import { readStepOptions, type AttemptOptions } from './step-options.ts'
-import { refuse } from './step.ts'
+import { refuse } from '@settee/kit'
 
 const hourMs = 3_600_000
 const endless = { retryForMs: Infinity }

@@ -1,7 +1,6 @@
 /** Counts what one attempt of a step does through Settee, apart from barriers. */
-import { errorsWithin, type CallOutcome, type EffectLog } from '@settee/kit/internal'
+import { errorsWithin, isDecision, type CallOutcome, type EffectLog } from '@settee/kit/internal'
 import { transactionMethod, type CallRecord } from '../core/call-record.ts'
-import { isDecision } from '../core/step-failure.ts'
 
 interface MethodCalls {
   /** The calls that may have reached a handler. */

@@ -2,17 +2,15 @@
  * Errors that prove a mistake in a handler's code, so that no retry helps before a new deployment.
  * The stored reason of such a failure starts with the error's code. @format
  */
-import { describeError, errorsWithin, isSetteeError, repetitionErrors } from '@settee/kit/internal'
+import { describeError, findRepetitionMistake, repetitionErrors } from '@settee/kit/internal'
 import { cutReason, maxReasonLength } from '../protocol/engine.ts'
 
 const codes = Object.keys(repetitionErrors)
 
 /** The reason of a failed attempt. A handler may have wrapped the error. */
 export function describeFailure(error: unknown): string {
-  for (const one of errorsWithin(error).keys()) {
-    if (isSetteeError(one) && codes.includes(one.code))
-      return cutReason(`${one.code}: ${one.message}`)
-  }
+  const mistake = findRepetitionMistake(error)
+  if (mistake !== undefined) return cutReason(`${mistake.code}: ${mistake.message}`)
   return describeError(error, maxReasonLength)
 }
 

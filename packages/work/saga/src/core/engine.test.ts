@@ -3,7 +3,8 @@
  */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { refuse, sagaEvent } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
+import { sagaEvent } from '@settee/durable/internal'
 import { classifyFailure } from '@settee/durable/internal/core'
 import { defineSaga, type Saga } from '../client/define.ts'
 import { messageCatalog } from '../message-catalog.ts'

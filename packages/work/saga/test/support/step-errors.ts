@@ -1,5 +1,5 @@
 /** The errors that simulated steps throw, and what each one means according to the manual. */
-import { refuse } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
 import { defineErrors } from '@settee/kit'
 import type { Chance } from '@settee/sim/chance'
 import type { Leaf } from './random-saga.ts'

@@ -3,7 +3,8 @@
  * at most once, and be kept, compensated or reported.
  */
 import { fromContext } from '@settee/boot/internal'
-import { refuse, type Step } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
+import { type Step } from '@settee/durable/internal'
 import { schedule } from '@settee/scheduler/internal'
 import type { SeedResult } from '@settee/sim/seeded-world'
 import type { Workflow } from '../../src/index.ts'

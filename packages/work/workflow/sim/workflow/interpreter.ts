@@ -2,7 +2,8 @@
  * Runs a program as the function of a workflow, with native promises, and writes down all that the
  * function does and sees. Its branches and its result depend on the order of all those lines.
  */
-import { refuse, type Step } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
+import { type Step } from '@settee/durable/internal'
 import { hash53, messageOf, type Clock } from '@settee/kit'
 import { workflowEvent } from '../../src/client/define.ts'
 import type { ChildOptions, Flow, FlowStepOptions } from '../../src/client/flow-types.ts'

@@ -2,7 +2,7 @@
  * The services that steps and compensations call. They fail at random, and check each call. They
  * would apply an effect once for each idempotency key, so a key must mean exactly one effect.
  */
-import { refuse } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
 import { defineErrors, sleep, type Clock } from '@settee/kit'
 import type { World } from '../../../scheduler/test/support/simulation.ts'
 import { isUndo, nextNumber, type Call, type Run } from './facts.ts'

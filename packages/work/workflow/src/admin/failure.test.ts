@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { refuse } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
 import { History } from '../core/history.ts'
 import { encodeError } from '../values.ts'
 import { findFailedOperation, hasRefused } from './failure.ts'

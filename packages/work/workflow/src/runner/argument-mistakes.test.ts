@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { refuse } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
 import { workflowRequest } from '../client/define.ts'
 import { draftCondition, draftWait, draftWithin } from './drafts.ts'
 import { HandlerCall } from './handler-call.ts'

@@ -1,7 +1,7 @@
 /** What becomes of operations that lose a race, that nothing awaits, or that outlive the function. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { refuse } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
 import { drive, nothing, type Body } from '../../test/support/driven-workflow.ts'
 import { workflowEvent } from '../client/define.ts'
 import type { Flow, FlowStepOptions } from '../client/flow-types.ts'

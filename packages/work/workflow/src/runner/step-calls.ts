@@ -1,11 +1,7 @@
 /** Calls the steps and compensations of one attempt, and turns what they do into entries. */
-import {
-  classifyFailure,
-  holdBadResult,
-  unwrapRetryAfter,
-  withProcessStart,
-} from '@settee/durable/internal/core'
+import { classifyFailure, holdBadResult, withProcessStart } from '@settee/durable/internal/core'
 import type { CallResult, Release, StepEnding, UndoneStep } from '@settee/durable/internal/core'
+import { judgeFailure } from '@settee/kit/internal'
 import { RunningSteps, writeResult } from '@settee/durable/internal/runner'
 import type {
   AttemptChannel,
@@ -211,7 +207,7 @@ export class StepCalls {
     // The code gets only the error of the last attempt.
     const isLast = amended.retryMs === undefined && !key.endsWith(undoSuffix)
     const stored = withProcessStart(amended, this.#release.startedAt)
-    const value = isLast ? encodeError(unwrapRetryAfter(error)) : undefined
+    const value = isLast ? encodeError(judgeFailure(error).error) : undefined
     const reported = key === operation.key ? operation.attempts.at(-1)!.progress : undefined
     // A loop that passes one barrier twice would take the first item's record for the next item's.
     const mustRestart = reported !== undefined && amended.cause === 'SETTEE_TX_BAD_OPTION'

@@ -3,7 +3,7 @@
  * that gives them anything else fails. Like the fixtures, they must not change.
  */
 import assert from 'node:assert/strict'
-import { refuse } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
 import { isSetteeError } from '@settee/kit/internal'
 import { defineWorkflow, workflowEvent } from '../../src/client/define.ts'
 import type { Workflow } from '../../src/client/workflow-types.ts'

@@ -3,7 +3,8 @@
  * After the faults, one tenant floods the limit, and another must still get its turn.
  */
 import { fromContext } from '@settee/boot/internal'
-import { retryAfter, type Step } from '@settee/durable/internal'
+import { retryAfter } from '@settee/kit'
+import { type Step } from '@settee/durable/internal'
 import { isSetteeError, sleep } from '@settee/kit/internal'
 import { schedule, type Run } from '@settee/scheduler'
 import type { Workflow } from '../../../src/index.ts'

@@ -3,7 +3,7 @@
  * entries so far, so all answers must be beginnings of one list. The account continues as new, and
  * is closed while requests arrive.
  */
-import { refuse } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
 import { workflowEvent, workflowQuery, workflowRequest, type Workflow } from '../../../src/index.ts'
 import type { Fixture, Outcome, SimulatedFlow } from '../fixture.ts'
 

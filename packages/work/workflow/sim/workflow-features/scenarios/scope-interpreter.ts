@@ -2,7 +2,8 @@
  * Runs a program as a workflow's function. A block returns the paths of the effects that the
  * function believes to hold. After each scope, a step looks at what the losers have left.
  */
-import { refuse, type Step } from '@settee/durable/internal'
+import { refuse } from '@settee/kit'
+import { type Step } from '@settee/durable/internal'
 import { isSetteeError } from '@settee/kit/internal'
 import { workflowEvent, type Workflow } from '../../../src/index.ts'
 import type { Application } from '../application.ts'
