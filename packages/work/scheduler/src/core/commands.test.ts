@@ -106,6 +106,8 @@ it('a command for a missing item or another version does nothing', () => {
     unstage: _unstage,
     prepareRun: _run,
     keepIds: _ids,
+    useKeys: _useKeys,
+    callKeyed: _keyed,
     ...others
   } = rest
   const cases = [
