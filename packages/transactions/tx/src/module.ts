@@ -25,6 +25,7 @@ import { createHandlers, createOutcomeFinder } from './admin/handlers.ts'
 import { measureCoordinator } from './metrics.ts'
 import { createTxServer, type TxServer, type TxServerOptions } from './server.ts'
 import type { CarryPolicy } from './server/carried-requests.ts'
+import { defaultContextMemoryBytes } from './server/coordinator-options.ts'
 import { LocalConfirms } from './server/local-confirms.ts'
 import { describeOrphans, findStoppedRollbacks } from './admin/incidents.ts'
 import { findTimelineEvents } from './admin/timeline.ts'
@@ -65,6 +66,12 @@ export const tx: Module = defineModule({
       default: defaultMaxDisplacedIds,
       summary:
         'Maximum number of remembered outcomes of the last ten minutes, beyond the last 22,000, at about 25 bytes each. At the limit, new transactions are refused.',
+    },
+    'max-context-memory': {
+      type: 'sizeBytes',
+      default: defaultContextMemoryBytes,
+      summary:
+        'Total size of the large messages, payloads and branch contexts in unfinished transactions, at most 384MiB. One application may use three quarters. At the limit, further ones are refused.',
     },
     history: {
       type: 'integer',
@@ -176,6 +183,7 @@ type LimitName =
   | 'max-begins'
   | 'max-begins-each'
   | 'max-remembered'
+  | 'max-context-memory'
   | 'history'
   | 'clean-up-period'
   | 'undo-log-days'
@@ -185,6 +193,7 @@ function readLimits(settings: Readonly<Record<LimitName, number>>): Partial<TxSe
     maxBeginsPerSecond: settings['max-begins'],
     maxBeginsPerApplication: settings['max-begins-each'],
     maxRemembered: settings['max-remembered'],
+    maxContextMemoryBytes: settings['max-context-memory'],
     limits: { maxFinishedTransactions: settings['history'] },
     phaseTwo: { cleanUpPeriodMs: settings['clean-up-period'] },
     undoLogSaveDays: settings['undo-log-days'],

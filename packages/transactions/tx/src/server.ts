@@ -117,6 +117,11 @@ export interface TxServerOptions {
    * minutes. At the limit, begins are refused. Default 26,000,000.
    */
   readonly maxRemembered?: number | undefined
+  /**
+   * The total size of the contexts beyond 64,000 characters that wait for their confirm or cancel.
+   * One application may use three quarters. Default 256 MiB, at most 384 MiB.
+   */
+  readonly maxContextMemoryBytes?: number | undefined
   /** Bytes of journal growth after which a snapshot is written. Default 64 MiB. */
   readonly snapshotEveryBytes?: number
   /** The age in days at which rollback markers are deleted from undo_log. Default 7. */
@@ -216,6 +221,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   maxBeginsPerSecond: true,
   maxBeginsPerApplication: true,
   maxRemembered: true,
+  maxContextMemoryBytes: true,
   snapshotEveryBytes: true,
   clock: true,
   random: true,
@@ -293,6 +299,7 @@ class SeataTxServer implements TxServer {
       ...(options.lockQueue !== undefined && { lockQueue: options.lockQueue }),
       maxBeginsPerApplication: options.maxBeginsPerApplication,
       maxRemembered: options.maxRemembered,
+      maxContextMemoryBytes: options.maxContextMemoryBytes,
       ...(options.maxBeginsPerSecond !== undefined && {
         maxBeginsPerSecond: options.maxBeginsPerSecond,
       }),

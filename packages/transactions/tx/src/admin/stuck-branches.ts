@@ -4,6 +4,7 @@ import type { FailingBranch, StuckBranch } from '../api.ts'
 import { directionOf, failingBranchesOf, displayIdOf } from '../core/failing-branch.ts'
 import type { CoordinatorState } from '../core/state.ts'
 import { applicationOf, isFailed, type Branch, type Transaction } from '../core/transaction.ts'
+import { maxSmallContextLength } from '../protocol/large-context.ts'
 import { manualStepOf, manualSteps } from './manual-steps.ts'
 import { formatXaStatement } from './xa-statement.ts'
 import { BranchType, nameOf } from '../protocol/status.ts'
@@ -73,7 +74,10 @@ export function describeFailingBranch(
 
 function dataOf(view: StuckBranch, applicationData: string): string {
   if (view.type === 'XA') return formatXaStatement(view, applicationData)
-  return view.type === 'TCC' ? applicationData : ''
+  if (view.type !== 'TCC') return ''
+  const omittedCount = applicationData.length - maxSmallContextLength
+  if (omittedCount <= 0) return applicationData
+  return `${applicationData.slice(0, maxSmallContextLength)}… (+${omittedCount})`
 }
 
 /** A branch that has once needed an operator stays stuck while it is retried or repaired. */

@@ -31,6 +31,7 @@ import { txError } from '../errors.ts'
 import { unmarkXid } from '../protocol/carried.ts'
 import { adaptConstraintLocks } from '../protocol/constraint-lock.ts'
 import { readDenial } from '../protocol/denial.ts'
+import { hasLargeContext } from '../protocol/large-context.ts'
 import { SeataCall, SeataPeer, type SeataPeerOptions } from '../protocol/peer.ts'
 import {
   frameLength,
@@ -44,6 +45,7 @@ import {
   type ResponseMessage,
 } from '../protocol/index.ts'
 import { outdatedProofReason, readRefusal } from '../protocol/refusal.ts'
+import { checkLargeContext } from './large-context.ts'
 
 /** The Seata version that this client reports. It determines the format of the responses. */
 export const clientVersion = '2.6.0'
@@ -224,8 +226,13 @@ export class CoordinatorLink {
     this.#dialer.close()
   }
 
-  /** Returns a request in the form for the coordinator that is connected now. */
+  /**
+   * Returns a request in the form for the coordinator that is connected now.
+   * @throws SETTEE_TX_BRANCH_REFUSED if that coordinator cannot store it.
+   */
   adapt(request: RequestOf<CallType>): RequestOf<CallType> {
+    if (request.type === MessageType.BranchRegister && hasLargeContext(request))
+      checkLargeContext(request, this.#serverVersion)
     return adaptConstraintLocks(this.#options.adapt?.(request) ?? request, this.#serverVersion)
   }
 
@@ -423,7 +430,11 @@ class LinkCall extends SeataCall {
     return this.#settled.promise
   }
   sendTo(peer: SeataPeer): void {
-    this.message = this.#link.adapt(this.#request)
+    try {
+      this.message = this.#link.adapt(this.#request)
+    } catch (error) {
+      return this.#settled.reject(error)
+    }
     peer.call(this)
   }
   onAnswer(message: ResponseMessage): void {

@@ -75,10 +75,11 @@ const joinNames = {
  * ```
  *
  * @returns a function that joins the running transaction with a context, which is sent as JSON of
- *   at most about 60,000 characters. It rejects with SETTEE_TX_BAD_OPTION if JSON would lose data,
- *   SETTEE_TX_PROPAGATION outside a transaction, SETTEE_TX_BRANCH_REFUSED, SETTEE_TX_STORE_FAILED
- *   (also if the context is too large), and SETTEE_TX_BRANCH_UNCONFIRMED. After the last of these
- *   the branch may exist, so let the transaction roll back.
+ *   at most 7 MiB, or about 60,000 characters with Seata's coordinator. It rejects with
+ *   SETTEE_TX_BAD_OPTION if JSON would lose data, SETTEE_TX_PROPAGATION outside a transaction,
+ *   SETTEE_TX_BRANCH_REFUSED (also if the context is too large), SETTEE_TX_STORE_FAILED (also while
+ *   large contexts fill the coordinator's budget), and SETTEE_TX_BRANCH_UNCONFIRMED. After the last
+ *   of these the branch may exist, so let the transaction roll back.
  * @throws SETTEE_TX_BAD_OPTION when the name is in use.
  */
 export function defineBranch<Context extends object>(

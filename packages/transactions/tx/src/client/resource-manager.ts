@@ -27,6 +27,7 @@ import { addLocation, isSetteeCoordinator } from '../protocol/branch-location.ts
 import { markXid } from '../protocol/carried.ts'
 import { deniedCode } from '../protocol/denial.ts'
 import { leavingSoon } from '../protocol/global-end.ts'
+import { maxSmallContextLength } from '../protocol/large-context.ts'
 import { prependReads } from '../protocol/reads.ts'
 import { withdrawalData } from '../protocol/offers.ts'
 import type { SeataPeer } from '../protocol/peer.ts'
@@ -258,9 +259,10 @@ export class ResourceManager implements BranchPort {
   ): Promise<void> {
     if (xid === lockOnlyXid) return
     const { branchId, branchType, resourceId, status, actionContext } = branch
-    const applicationData = actionContext
+    const data = actionContext
       ? JSON.stringify({ actionContext, trace: traceForPhaseTwo() })
       : (branch.applicationData ?? '')
+    const applicationData = branch.isUnchanged && data.length > maxSmallContextLength ? '' : data
     await callWithRetry<typeof MessageType.BranchReport>(
       this.#link,
       {

@@ -66,6 +66,8 @@ export interface BranchPort {
       readonly status: BranchStatus
       /** Default none. */
       readonly applicationData?: string
+      /** The context is that of the registration, so a large one is not sent again. */
+      readonly isUnchanged?: boolean
       /**
        * Repeats the registration's context, because Seata's coordinator keeps only the report's
        * data.

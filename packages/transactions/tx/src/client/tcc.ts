@@ -119,7 +119,7 @@ type ActionContext = Readonly<Record<string, unknown>>
  * no barrier: send it `step.id` and `step.idempotencyKey`.
  *
  * @returns a function that runs the try and returns its result. The context must be plain JSON (no
- *   Date, bigint, Map or private field) of at most about 60,000 characters. The function rejects
+ *   Date, bigint, Map or private field) of at most 7 MiB, or 60,000 characters with Seata. The function rejects
  *   with the try's error, SETTEE_TX_PROPAGATION outside a transaction, SETTEE_TX_BRANCH_REFUSED
  *   (also if the try has returned `false`),
  *   SETTEE_TX_BRANCH_UNCONFIRMED, SETTEE_TX_STORE_FAILED, or SETTEE_TX_BAD_OPTION for a bad context.
@@ -190,7 +190,13 @@ export async function runInNewBranch<Result>(
   }
   const branch = await join(fields, { reportsPhaseOne: markSucceeded === undefined })
   const result = checkTryResult(name, await runTry(structuredClone(fields), branch))
-  const report = { ...branch, ...trySucceeded, resourceId: name, actionContext: fields }
+  const report = {
+    ...branch,
+    ...trySucceeded,
+    resourceId: name,
+    actionContext: fields,
+    isUnchanged: true,
+  }
   if (markSucceeded !== undefined) markSucceeded()
   else await resources.port.reportBranch(branch.xid, report)
   return result

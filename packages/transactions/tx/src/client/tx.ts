@@ -35,6 +35,7 @@ import { MessageType, type GlobalStatus, type RequestMessage } from '../protocol
 import { releaseLine } from '../protocol/client-release.ts'
 import { asksToCarry } from '../protocol/carried.ts'
 import { asksForConstraintLocks } from '../protocol/constraint-lock.ts'
+import { asksForLargeContexts } from '../protocol/large-context.ts'
 import { searchArchive } from '../protocol/global-end.ts'
 import { announcesManualCommits, asksForOffers } from '../protocol/offers.ts'
 import { encodeProof, proofAudience } from '../protocol/proof.ts'
@@ -224,7 +225,7 @@ export class SeataTx implements Tx {
       ...linkOptions,
       registration: () => ({
         type: MessageType.RegisterRM,
-        ...identify(asksForConstraintLocks),
+        ...identify(asksForConstraintLocks + asksForLargeContexts),
         resourceIds: this.#resources.resourceIds,
       }),
       adapt: (request) => this.#resources.adaptRequest(request),

@@ -26,6 +26,7 @@
  *     18 dropReservations
  *     19 jointCommit    count(4), then each: xid
  *     20 claim          xid key result
+ *     21                like 2, for a branch with a large context
  *
  * A text is length(4) and UTF-8. Never reuse a code: later releases read these records.
  */
@@ -33,7 +34,13 @@ import { unreachable } from '@settee/kit/internal'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { repairChoices } from '../protocol/repair.ts'
 import type { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
-import type { BranchOutcome, CarriedCommitCommand, Command, ReserveCommand } from './commands.ts'
+import type {
+  BranchOutcome,
+  CarriedCommitCommand,
+  Command,
+  RegisterBranchCommand,
+  ReserveCommand,
+} from './commands.ts'
 import { txError } from '../errors.ts'
 
 const Code = {
@@ -57,6 +64,7 @@ const Code = {
   dropReservations: 18,
   jointCommit: 19,
   claim: 20,
+  registerLargeBranch: 21,
 } as const
 
 const lastBranchType = 4
@@ -64,7 +72,8 @@ const lastBranchStatus = 14
 const lastGlobalStatus = 20
 
 export function encodeCommand(command: Command, writer: ByteWriter): void {
-  writer.u8(Code[command.kind])
+  const isLarge = command.kind === 'registerBranch' && command.isLarge === true
+  writer.u8(isLarge ? Code.registerLargeBranch : Code[command.kind])
   writer.i64(command.now)
   if (command.kind === 'branchesEnded') {
     encodeOutcomes(command.outcomes, writer)
@@ -194,18 +203,9 @@ function decodeOnTransaction(reader: ByteReader, code: number, now: number): Com
     case Code.claim:
       return { kind: 'claim', xid, key: readText(reader), result: readText(reader), now }
     case Code.registerBranch:
-      return {
-        kind: 'registerBranch',
-        xid,
-        branchId: readSafeInteger(reader),
-        branchType: readCode(reader, lastBranchType, 'branch type') as BranchType,
-        resourceId: readText(reader),
-        clientId: readText(reader),
-        lockKeys: readText(reader),
-        applicationData: readText(reader),
-        lockWaitedMs: reader.u32(),
-        now,
-      }
+      return decodeRegistration(reader, xid, now)
+    case Code.registerLargeBranch:
+      return { ...decodeRegistration(reader, xid, now), isLarge: true }
     case Code.reportBranch:
       return {
         kind: 'reportBranch',
@@ -242,6 +242,21 @@ function decodeOnTransaction(reader: ByteReader, code: number, now: number): Com
         'SETTEE_TX_BAD_RECORD',
         `no command that this release knows has the code ${code}`,
       )
+  }
+}
+
+function decodeRegistration(reader: ByteReader, xid: string, now: number): RegisterBranchCommand {
+  return {
+    kind: 'registerBranch',
+    xid,
+    branchId: readSafeInteger(reader),
+    branchType: readCode(reader, lastBranchType, 'branch type') as BranchType,
+    resourceId: readText(reader),
+    clientId: readText(reader),
+    lockKeys: readText(reader),
+    applicationData: readText(reader),
+    lockWaitedMs: reader.u32(),
+    now,
   }
 }
 

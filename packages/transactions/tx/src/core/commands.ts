@@ -57,6 +57,8 @@ export interface RegisterBranchCommand extends OnTransaction {
   readonly applicationData: string
   /** How long the request has waited for a lock, in ms; 0 when it did not. */
   readonly lockWaitedMs: number
+  /** The leader has admitted applicationData beyond `maxApplicationDataLength`. */
+  readonly isLarge?: true
 }
 
 export interface ReportBranchCommand extends OnTransaction {

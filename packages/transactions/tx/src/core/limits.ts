@@ -13,6 +13,7 @@ import {
   type NumberOptionTable,
 } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
+import { maxSmallContextLength } from '../protocol/large-context.ts'
 
 export interface CoordinatorOptions {
   /**
@@ -24,7 +25,10 @@ export interface CoordinatorOptions {
   readonly maxBranchesPerTransaction?: number
   /** Rows that one branch may lock. Default 500,000. */
   readonly maxLockKeysPerBranch?: number
-  /** Size of a branch's applicationData in UTF-16 units. Default 64,000, as in Seata. */
+  /**
+   * Size of a branch's applicationData in UTF-16 units. Default 64,000, as in Seata. A TCC branch of
+   * Settee's client may be larger, and then counts towards `maxContextMemoryBytes`.
+   */
   readonly maxApplicationDataLength?: number
   /** Length of names and ids in UTF-16 units. Default 2,000. */
   readonly maxNameLength?: number
@@ -57,7 +61,7 @@ const table: NumberOptionTable<keyof CoordinatorOptions> = {
   maxActiveTransactions: [100_000, countOrZeroRange],
   maxBranchesPerTransaction: [10_000, countRange],
   maxLockKeysPerBranch: [500_000, countRange],
-  maxApplicationDataLength: [64_000, countOrZeroRange],
+  maxApplicationDataLength: [maxSmallContextLength, countOrZeroRange],
   maxNameLength: [2_000, countRange],
   maxTimeoutMs: [24 * 3_600_000, durationRange],
   maxReasonLength: [1_000, countOrZeroRange],

@@ -43,7 +43,7 @@ import { isFailed, type LockRow, type RowLock } from './transaction.ts'
 /** A registration without the fields that the coordinator adds. */
 export type RegisterRequest = Pick<
   RegisterBranchCommand,
-  'xid' | 'branchType' | 'resourceId' | 'clientId' | 'lockKeys' | 'applicationData'
+  'xid' | 'branchType' | 'resourceId' | 'clientId' | 'lockKeys' | 'applicationData' | 'isLarge'
 >
 
 export interface Registration {
@@ -392,7 +392,8 @@ function buildCommand(
 ): RegisterBranchCommand {
   const { xid, branchType, resourceId, clientId, lockKeys, applicationData } = request
   // prettier-ignore
-  return { kind: 'registerBranch', xid, branchType, resourceId, clientId, lockKeys, applicationData, branchId, lockWaitedMs, now }
+  const command = { kind: 'registerBranch', xid, branchType, resourceId, clientId, lockKeys, applicationData, branchId, lockWaitedMs, now } as const
+  return request.isLarge ? { ...command, isLarge: true } : command
 }
 
 /**

@@ -75,6 +75,7 @@ export function registerBranch(
     }),
   })
   if (locks.length < countKeys(rowsOrRefusal)) transaction.branches.at(-1)!.sharesLocks = true
+  state.countContext(transaction.branches.at(-1)!)
   transaction.openCount++
   if (command.lockWaitedMs > 0) {
     const reason = txMessageCatalog.format('tx.lockWaited', {
@@ -116,7 +117,7 @@ function checkRegistration(
   const { xid, resourceId, now } = command
   if (transaction === undefined) return unknownTransaction(xid, state.endOf(xid), now)
   const { maxApplicationDataLength, maxBranchesPerTransaction, maxLockKeysPerBranch } = state.limits
-  if (command.applicationData.length > maxApplicationDataLength) {
+  if (command.applicationData.length > maxApplicationDataLength && !command.isLarge) {
     return branchNotStored(
       command,
       `applicationData has ${command.applicationData.length} characters; ` +

@@ -31,7 +31,7 @@ export function reportBranch(state: CoordinatorState, command: ReportBranchComma
   const branch = findBranch(transaction, branchId) as Branch
   branch.status = status
   if (isDirtyReport(status, command.applicationData)) branch.dirty = command.applicationData
-  else if (command.applicationData !== '') branch.applicationData = command.applicationData
+  else if (command.applicationData !== '') state.replaceContext(branch, command.applicationData)
   const reason = nameOf(BranchStatus, status)
   state.note(transaction, 'branchReported', { at: now, branchId, reason })
   const step: Step = { now, effects: [] }

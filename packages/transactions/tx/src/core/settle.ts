@@ -135,6 +135,9 @@ export function endBranch(
 ): void {
   branch.isEnded = true
   transaction.openCount--
+  // Another branch may keep the transaction open for long.
+  if (state.largeContexts.size > 0 && state.largeContexts.has(branch.branchId))
+    state.replaceContext(branch, '')
   releaseLocks(state, transaction, [branch], step)
 }
 
@@ -168,7 +171,7 @@ export function finish(
   releaseLocks(state, transaction, transaction.branches, step)
   for (const branch of transaction.branches) {
     branch.isEnded = true
-    branch.applicationData = ''
+    state.replaceContext(branch, '')
     branch.marks = noBranchOptions
     branch.dirty = ''
     if (branch.sharesLocks) delete branch.sharesLocks

@@ -11,7 +11,7 @@ import { resolveLimits, type CoordinatorLimits, type CoordinatorOptions } from '
 import { LockTable } from './lock-table.ts'
 import { Reservations } from './reservations.ts'
 import { appendEntry } from './timeline.ts'
-import type { EndRecord, Transaction } from './transaction.ts'
+import { applicationOf, type Branch, type EndRecord, type Transaction } from './transaction.ts'
 import { UndoneChanges } from './undone-changes.ts'
 
 const vetoFlag = 256
@@ -24,6 +24,8 @@ export class CoordinatorState {
   readonly undoneChanges: UndoneChanges = new UndoneChanges()
   readonly claims: Claims = new Claims()
   readonly reservations: Reservations = new Reservations()
+  /** The open branches whose applicationData exceeds `maxApplicationDataLength`, by id. */
+  readonly largeContexts: Map<number, { application: string; sizeBytes: number }> = new Map()
   /** The highest transaction or branch id issued so far, including those of refused requests. */
   lastId = 0
   /** Counted since the journal began. */
@@ -108,6 +110,19 @@ export class CoordinatorState {
     this.transactions.set(transaction.xid, transaction)
     this.#adjustCount(transaction.status, 1)
     if (transaction.claim !== undefined) this.claims.open(transaction)
+    for (const branch of transaction.branches) this.countContext(branch)
+  }
+
+  countContext(branch: Branch): void {
+    if (branch.applicationData.length <= this.limits.maxApplicationDataLength) return
+    const sizeBytes = Buffer.byteLength(branch.applicationData)
+    this.largeContexts.set(branch.branchId, { application: applicationOf(branch), sizeBytes })
+  }
+
+  /** @param applicationData must not exceed `maxApplicationDataLength`. */
+  replaceContext(branch: Branch, applicationData: string): void {
+    if (this.largeContexts.size > 0) this.largeContexts.delete(branch.branchId)
+    branch.applicationData = applicationData
   }
 
   setStatus(transaction: Transaction, status: GlobalStatus): void {
@@ -180,6 +195,7 @@ export class CoordinatorState {
   clear(): void {
     this.transactions.clear()
     this.locks.clear()
+    this.largeContexts.clear()
     this.undoneChanges.reset({ endedAt: 0, lastId: 0 })
     this.reservations.blocks = []
     this.claims.restore([], [])

@@ -1,4 +1,5 @@
 /** Parses the JSON object in a branch's applicationData. */
+import { maxSmallContextLength } from './large-context.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -9,11 +10,16 @@ let lastFields: Fields = {}
 /** Returns no fields for invalid JSON. Callers share the result, and must not change it. */
 export function parseFields(text: string): Fields {
   if (text === lastText) return lastFields
+  if (text.length > maxSmallContextLength) return parse(text)
   lastText = text
+  return (lastFields = parse(text))
+}
+
+function parse(text: string): Fields {
   try {
     const value = text === '' ? null : (JSON.parse(text) as Fields | null)
-    return (lastFields = typeof value === 'object' && value !== null ? value : {})
+    return typeof value === 'object' && value !== null ? value : {}
   } catch {
-    return (lastFields = {})
+    return {}
   }
 }

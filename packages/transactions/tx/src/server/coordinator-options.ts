@@ -41,16 +41,21 @@ export interface CoordinatorShellOptions {
   /** The same limit for each application. Default 100,000. */
   readonly maxBeginsPerApplication?: number | undefined
   readonly maxRemembered?: number | undefined
+  readonly maxContextMemoryBytes?: number | undefined
   /** Longest wait of a transaction manager for the end of phase two, in ms. Default 10,000. */
   readonly settleWaitMs?: number
   /** Bytes of journal growth after which a snapshot is written. Default 64 MiB. */
   readonly snapshotEveryBytes?: number
 }
 
+export const defaultContextMemoryBytes: number = 256 * 2 ** 20
+
 export const limitTable = {
   maxBeginsPerSecond: [100_000, countRange],
   maxBeginsPerApplication: [100_000, countRange],
   maxRemembered: [defaultMaxDisplacedIds, { ...countRange, max: 50_000_000 }],
+  // Escaping can double a context in a snapshot, which the journal limits to 1 GiB.
+  maxContextMemoryBytes: [defaultContextMemoryBytes, { ...sizeRange, max: 384 * 2 ** 20 }],
   settleWaitMs: [10_000, durationOrZeroRange],
   snapshotEveryBytes: [64 * 2 ** 20, sizeRange],
 } as const

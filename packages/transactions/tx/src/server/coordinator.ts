@@ -55,6 +55,7 @@ import { createCoordinatorTime, LeaderTimeEstimate } from './coordinator-time.ts
 import { DependentCommits } from './dependent-commits.ts'
 import { chooseEndOptions } from './early-ends.ts'
 import { notExecuted } from './failures.ts'
+import { LargeContexts } from './large-contexts.ts'
 import { OperatorActions } from './operator-actions.ts'
 import { SettleWaiters, type Reply } from './settle-waiters.ts'
 import { SnapshotRequests } from './snapshot-requests.ts'
@@ -86,6 +87,7 @@ export class CoordinatorShell implements Service {
   readonly #replica: Replica<Command, CommandResult>
   readonly #phaseTwo: PhaseTwo
   readonly #registrar: Registrar
+  readonly #largeContexts: LargeContexts
   readonly #settleWaiters: SettleWaiters
   /** Undefined without a meter, which saves the clock reads. */
   readonly #metrics: StepMetrics | undefined
@@ -158,12 +160,22 @@ export class CoordinatorShell implements Service {
       isHeld: options.isHeld ?? (() => false),
       metrics: this.#metrics,
     })
+    this.#largeContexts = this.#createLargeContexts(limits.maxContextMemoryBytes)
     this.dependentCommits = this.#createDependentCommits()
     this.snapshots = this.#createSnapshotRequests()
     this.#settleWaiters = new SettleWaiters({
       clock: options.clock,
       limitMs: limits.settleWaitMs,
       statusOf: (xid) => statusOf(this.state, xid),
+    })
+  }
+
+  #createLargeContexts(maxTotalBytes: number): LargeContexts {
+    return new LargeContexts({
+      state: this.state,
+      maxTotalBytes,
+      hasFormat6: () => this.hasFormat6,
+      register: (registration) => this.#registrar.register(registration),
     })
   }
 
@@ -267,7 +279,12 @@ export class CoordinatorShell implements Service {
         branchId,
       )
     }
-    this.#registrar.register({ request, branchId, reply: this.#withTiming(reply), isCallerOpen })
+    this.#largeContexts.register({
+      request,
+      branchId,
+      reply: this.#withTiming(reply),
+      isCallerOpen,
+    })
   }
 
   #withTiming(reply: Registration['reply']): Registration['reply'] {

@@ -47,6 +47,11 @@ import type { GlobalStatusRequest } from '../protocol/global-end.ts'
 import { unmarkXid } from '../protocol/carried.ts'
 import { asksForConstraintLocks, constraintLockOffer } from '../protocol/constraint-lock.ts'
 import {
+  asksForLargeContexts,
+  hasLargeContext,
+  largeContextOffer,
+} from '../protocol/large-context.ts'
+import {
   announcesManualCommits,
   asksForOffers,
   manualCommitOffer,
@@ -339,8 +344,13 @@ export class Session implements Channel {
     if (!('clientId' in owner)) return respond({ type, ...this.#buildResult(owner), branchId: 0 })
     const conflict = this.relatedIds?.findRefusal(message)
     if (conflict) return respond({ type, ...this.#buildResult(conflict), branchId: 0 })
+    const { clientId } = owner
+    const request = { xid, branchType, resourceId, clientId, lockKeys: lockKey, applicationData }
+    const isLarge =
+      hasLargeContext(message, this.#shell.state.limits.maxApplicationDataLength) &&
+      this.#identity!.extraData.includes(asksForLargeContexts)
     this.#shell.registerBranch(
-      { xid, branchType, resourceId, clientId: owner.clientId, lockKeys: lockKey, applicationData },
+      isLarge ? { ...request, isLarge } : request,
       (refusal, error, branchId) => {
         if (error !== undefined) return this.fail(message.type, error, respond)
         if (refusal === null) return this.#confirmBranch(message, branchId, respond)
@@ -459,7 +469,9 @@ export class Session implements Channel {
       : (findReleaseRefusal('this client', readClientRelease(message.extraData)) ??
         this.#checkResources(resourceIds))
     if (!isUnknown && refusal === '') this.#identify(message, caller)
-    const offer = message.extraData.includes(asksForConstraintLocks) ? constraintLockOffer : ''
+    const offer =
+      (message.extraData.includes(asksForConstraintLocks) ? constraintLockOffer : '') +
+      (message.extraData.includes(asksForLargeContexts) ? largeContextOffer : '')
     respond({
       type: isManager ? MessageType.RegisterTMResult : MessageType.RegisterRMResult,
       resultCode: refusal === '' ? ResultCode.Success : ResultCode.Failed,

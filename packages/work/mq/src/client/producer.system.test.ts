@@ -77,7 +77,7 @@ test('a message that cannot be sent rolls back its transaction, with the other m
   const tx = transactions(ctx)
   const { recallHandle } = await send(orders, 0, { delayMs: 10 * 365 * 86_400_000 })
   const mistakes = {
-    SETTEE_MQ_TOO_LARGE: () => send(orders, 'x'.repeat(45 * 1024)),
+    SETTEE_MQ_TOO_LARGE: () => send(orders, 'x'.repeat(4 * 2 ** 20)),
     SETTEE_MQ_UNSUPPORTED: () => recall(orders, recallHandle),
     SETTEE_TX_NOT_AWAITED: () => void send(orders, 2),
   }
@@ -91,6 +91,26 @@ test('a message that cannot be sent rolls back its transaction, with the other m
   await pass(2000)
   assert.equal(broker.topicOf('orders').end, 1)
   assert.equal(await recall(orders, recallHandle), true)
+})
+
+test('a transaction sends messages of 4 MiB, also while the queue refuses them', async (t) => {
+  const { send, start, until, during, plane, ctx } = await startQueueFixture(t)
+  await during(send(topic('other'), 0))
+  plane.context.settings.apply({ 'mq.max-topics': '1' })
+  const bodies = ['a', '"', 'c'].map((text) => text.padEnd(4 * 2 ** 20 - 3, 'x'))
+  await during(
+    transactions(ctx).run({ name: 'pay' }, () =>
+      Promise.all(bodies.map((body) => send(orders, body, { orderKey: 'ada' }))),
+    ),
+  )
+  plane.context.settings.apply({})
+  const seen: unknown[] = []
+  await start(
+    'mail',
+    consume(orders, (body) => seen.push(body)),
+  )
+  await until(() => seen.length === bodies.length)
+  assert.ok(bodies.every((body, index) => body === seen[index]))
 })
 
 test('a duplicate send is reported, also inside a transaction', async (t) => {

@@ -88,8 +88,8 @@ export interface Sent {
 export interface Producer {
   /**
    * Sends a message, and resolves when the queue has it on disk. A body is limited to 4 MiB. Inside
-   * `tx.run`, the message is sent if and only if the transaction commits, and is limited to 44 KiB
-   * in total.
+   * `tx.run`, the message is sent if and only if the transaction commits. Seata's coordinator
+   * stores only about 44 KiB of it.
    *
    * @throws SETTEE_MQ_BAD_OPTION, _BAD_BODY, _TOO_LARGE, _UNSUPPORTED, _FULL, _BUSY, _UNREACHABLE,
    *   SETTEE_ACCESS_DENIED, SETTEE_ID_CONFLICT: the message was not sent. SETTEE_MQ_UNCONFIRMED: it
@@ -130,11 +130,6 @@ const optionNames: OptionNames<SendOptions> = {
   id: true,
 }
 
-/**
- * The size limit of a message inside a transaction. Encoded as base64, it fits into the 64,000
- * characters that a coordinator stores for a branch.
- */
-const maxBranchBytes = 44 * 1024
 const maxClaimedIds = 10_000
 const producerKey = Symbol('producer')
 
@@ -306,13 +301,6 @@ class Sender implements Producer {
     }
     const writer = new ByteWriter()
     envelope.write(writer, message)
-    if (writer.length > maxBranchBytes) {
-      throw mqError(
-        'SETTEE_MQ_TOO_LARGE',
-        `a message of ${writer.length} bytes exceeds the limit of ${maxBranchBytes} bytes inside a ` +
-          'transaction; write the content to the database and send its key',
-      )
-    }
     const { engine, system } = this.#queueConnection
     await engine.check?.(message)
     const claimKey =
