@@ -88,6 +88,7 @@ export {
   type Job,
   type Jobs,
   type Limit,
+  type Rate,
   type Run,
 } from '@settee/scheduler'
 export { createApp, type ApplicationOptions } from '@settee/server/internal/application'

@@ -9,30 +9,44 @@ export function listLimits(owner: LimitOwner, maxCount: number, skip = 0): Limit
   const queues = [...owner.arbiter.queues.values()].sort(compareLoad)
   const missingPartitions = owner.listMissing()
   return {
+    now: owner.time.now,
     count: queues.length,
-    items: queues.slice(skip, skip + maxCount).map(viewOf),
+    items: queues.slice(skip, skip + maxCount).map((queue) => viewOf(owner, queue)),
     ...(missingPartitions.length > 0 && { missingPartitions }),
   }
 }
 
-function viewOf({ limit, keys, usedCount, waitingCount }: LimitQueue): LimitView {
+function viewOf({ arbiter, time: { steadyMs, now } }: LimitOwner, queue: LimitQueue): LimitView {
+  const { limit, keys, quota, usedCount, waitingCount } = queue
   const { name, concurrency = null, perKey = null, perSecond = null } = limit
   let busiest: KeyQueue[] = []
   for (const key of keys.values()) {
-    if (key.name !== '' && (busiest.length < maxKeys || compareLoad(key, busiest.at(-1)!) < 0))
+    const isShown = key.name !== '' || limit.ratePerKey !== undefined
+    if (isShown && (busiest.length < maxKeys || compareLoad(key, busiest.at(-1)!) < 0))
       busiest = [...busiest, key].sort(compareLoad).slice(0, maxKeys)
+  }
+  const findResumeTime = (key?: KeyQueue): number | null => {
+    const waitMs = quota.findWaitMs(key?.name, 0, steadyMs)
+    return waitMs > 0 ? Math.ceil(now + waitMs) : null
   }
   return {
     name,
     concurrency,
     perKey,
     perSecond,
+    rates: [limit.rate ?? []]
+      .flat()
+      .map((rate) => ({ ...rate, startCount: quota.countStarts(rate.periodMs, steadyMs) })),
+    ratesPerKey: [limit.ratePerKey ?? []].flat(),
+    resumesAt: findResumeTime(),
+    awaitsHolders: arbiter.awaitsHolders(queue),
     usedCount,
     waitingCount,
     keys: busiest.map((one) => ({
       key: one.name,
       usedCount: one.usedCount,
       waitingCount: one.waitingCount,
+      resumesAt: findResumeTime(one),
     })),
   }
 }

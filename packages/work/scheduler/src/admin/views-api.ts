@@ -237,19 +237,32 @@ export type WorkerView = ShownBy<typeof WorkerView>
 
 const limitLoad = { usedCount: number, waitingCount: number }
 const maximum = v.nullable(number)
+const rate = { count: number, periodMs: number }
 
 const LimitView = v.object({
   name: string,
   concurrency: maximum,
   perKey: maximum,
   perSecond: maximum,
+  /** `startCount` is the use within the last period. */
+  rates: v.array(v.object({ ...rate, startCount: number })),
+  ratesPerKey: v.array(v.object(rate)),
+  /** When a rate that is used up allows the next start. */
+  resumesAt: v.nullable(number),
+  /** After a restart, it waits for processes that had its permits. */
+  awaitsHolders: v.boolean(),
   ...limitLoad,
   /** The five keys with the longest queues. */
-  keys: v.array(v.object({ key: string, ...limitLoad })),
+  keys: v.array(v.object({ key: string, ...limitLoad, resumesAt: v.nullable(number) })),
 })
 export type LimitView = ShownBy<typeof LimitView>
 
-export const LimitList = v.object({ count: number, items: v.array(LimitView), missingPartitions })
+export const LimitList = v.object({
+  now: number,
+  count: number,
+  items: v.array(LimitView),
+  missingPartitions,
+})
 export type LimitList = ShownBy<typeof LimitList>
 
 export const Times = v.object({ timeZone: string, times: numbers })

@@ -8,10 +8,11 @@ import {
   renderKeyChanges,
   renderTable,
 } from '@settee/boot/internal/cli'
-import { several, type ResponseOf } from '@settee/kit/internal'
+import { durationUnits, formatScaled, several, type ResponseOf } from '@settee/kit/internal'
 import { statusLabels, formatTimes, type LimitList } from '../api.ts'
 import type { Edited, FiringDetail, FiringView, jobApi, JobDetail, JobList } from '../api.ts'
 import type { JobView } from '../api.ts'
+import type { Rate } from '../protocol/limit.ts'
 
 export interface Page {
   readonly skip?: number | undefined
@@ -171,7 +172,28 @@ export function renderLimits({ count, items }: LimitList, page: Page = {}): stri
     },
     empty: 'No limit is in use.',
   })
-  return paragraphs(table, describeNextPage(count, items.length, page))
+  const notes = items.flatMap((one) => describeRates(one).map((text) => `${one.name}: ${text}`))
+  return paragraphs(
+    table,
+    notes.length > 0 && notes.join('\n'),
+    describeNextPage(count, items.length, page),
+  )
+}
+
+/** These lines are too long for the table. A server of 0.4.0 sends no rates. */
+function describeRates(view: Partial<LimitList['items'][number]>): string[] {
+  const { rates = [], ratesPerKey = [], keys = [], resumesAt, awaitsHolders } = view
+  const formatRate = ({ count, periodMs }: Rate): string =>
+    `${count} in ${formatScaled(periodMs, durationUnits)}`
+  const describeRest = (subject: string, at: number | null = null): string[] =>
+    at === null ? [] : [`${subject} is used up until ${formatInstant(at)}`]
+  return [
+    ...rates.map((one) => `${one.startCount} of ${formatRate(one)}`),
+    ...ratesPerKey.map((one) => `${formatRate(one)} for each key`),
+    ...describeRest('the rate', resumesAt),
+    ...keys.flatMap((one) => describeRest(`the rate of key ${quoteName(one.key)}`, one.resumesAt)),
+    ...(awaitsHolders ? ['it waits for processes that had permits before the restart'] : []),
+  ]
 }
 
 function describeSchedule({ whenKind, when, timeZone }: JobView): string {

@@ -45,6 +45,7 @@ const linkKey = Symbol('scheduler')
 interface ConnectionHolder {
   link?: FrameLink
   isStopped: boolean
+  beforeClose?: () => void
 }
 
 /**
@@ -56,10 +57,17 @@ function connectionHolderOf(ctx: AppContext): ConnectionHolder {
     const value: ConnectionHolder = { isStopped: false }
     const stop = async (): Promise<void> => {
       value.isStopped = true
+      value.beforeClose?.()
       await value.link?.close()
     }
     return { value, instance: { stop } }
   })
+}
+
+/** Lets the source of permits send its last request. */
+export function beforeLinkCloses(ctx: AppContext, beforeClose: () => void): void {
+  const holder = Object.assign(connectionHolderOf(ctx), { beforeClose })
+  if (holder.isStopped) beforeClose()
 }
 
 export function configOf(ctx: AppContext): Config<typeof settings> {

@@ -40,6 +40,8 @@ import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { adoptLayout, identify } from './partitions/transitions.ts'
 import { isUnstarted } from './past-shards.ts'
+import { storeHolder } from './permits/stored-holders.ts'
+import { pruneQuotas, useQuota } from './permits/stored-quotas.ts'
 import { storeClaims } from './permits/transitions.ts'
 import { reportMissedTimes, reportScheduledStart } from './report-sources.ts'
 import { stage, unstage } from '../histories/core/staging.ts'
@@ -88,6 +90,9 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   useKeys,
   callKeyed,
   claim: storeClaims,
+  holdLimits: storeHolder,
+  useQuota,
+  pruneQuotas,
   dismiss: (state, content) => state.reports.dismiss(content),
 
   remove(state, { job: name }) {

@@ -49,6 +49,13 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
   }
   siblings.apply('callKeyed', { ...call, keying: { key: 'u', mode: 'debounce', maxDelayMs: 5 } })
   siblings.apply('cancelWaiting', { job: 'a' })
+  siblings.apply('holdLimits', { holder: 'h', limits: ['b'] })
+  siblings.apply('useQuota', {
+    limit: { name: 'b' },
+    windows: [{ periodMs: 9, isPerKey: true }],
+    uses: [{ key: 'k', startCount: 2, openCount: 3 }],
+  })
+  siblings.apply('pruneQuotas', {})
   const last = new Map<string, ReturnType<typeof read>>(
     [
       siblings,
@@ -108,6 +115,8 @@ it('a command for a missing item or another version does nothing', () => {
     keepIds: _ids,
     useKeys: _useKeys,
     callKeyed: _keyed,
+    holdLimits: _holder,
+    useQuota: _quota,
     ...others
   } = rest
   const cases = [

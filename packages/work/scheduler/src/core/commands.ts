@@ -25,6 +25,8 @@ import { newIds, type NewIds } from './kept-ids.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
 import { partitionCommandFields } from './partitions/commands.ts'
 import { claimFields } from './permits/stored-claims.ts'
+import { holderFields } from './permits/stored-holders.ts'
+import { quotaUseFields } from './permits/stored-quotas.ts'
 import { dismissFields } from './reports.ts'
 import { causes, endings } from './state.ts'
 
@@ -138,6 +140,9 @@ const fields = {
   callKeyed: struct({ ...callFields, keying }),
   /** Cancels the firings of a job that are deferred or waiting. */
   cancelWaiting: struct({ job: text }),
+  holdLimits: holderFields,
+  useQuota: quotaUseFields,
+  pruneQuotas: struct({}),
 }
 
 export type Kind = Exclude<keyof typeof fields, 'withIds'>

@@ -142,11 +142,11 @@ export class Dispatcher {
   reserve(run: ShardRun, starter?: Member): Content<'start'> | undefined {
     const { job } = run.firing
     const { policy } = job
-    if (policy.limit !== undefined) return undefined
     const isLimited = (this.#limiters.get(job)?.passedCount ?? -1) >= policy.concurrency
     if (this.#isHeld(run) || isLimited || this.#isGroupFull(policy)) return undefined
     const member = this.#pickAtOnce(job, starter)
     if (member === undefined || this.#hasOlderWork(member, policy)) return undefined
+    if (policy.limit !== undefined && this.#ports.permits?.tryTake(run) !== true) return undefined
     const ticket = this.#makeTicket(run)
     const token = (member.lastToken = this.#nextToken())
     this.#addToLimiter(ticket)
@@ -162,6 +162,7 @@ export class Dispatcher {
     const { job, key } = ticket.run.firing
     assert(run.firing.job === job && run.firing.key === key, 'a reserved run has the forecast id')
     this.#reserved.delete(run.token)
+    this.#ports.permits?.replace(ticket.run, run)
     this.#tickets.delete(ticket.run)
     this.#tickets.set((ticket.run = run), ticket)
     if (ticket.phase === 'placed') ticket.member!.runs.set(run.token, run)

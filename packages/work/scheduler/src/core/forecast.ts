@@ -45,7 +45,16 @@ interface Progress {
 
 /** An end lingers for about 50 ms, which must not delay a timer. */
 const minLingeringSleepMs = 1000
-const commandsWithoutRuns = new Set<Kind>(['start', 'timeout', 'claim', 'setAttributes', 'keepIds'])
+const commandsWithoutRuns = new Set<Kind>([
+  'start',
+  'timeout',
+  'claim',
+  'setAttributes',
+  'keepIds',
+  'holdLimits',
+  'useQuota',
+  'pruneQuotas',
+])
 
 export class Forecast {
   readonly #state: State

@@ -27,6 +27,9 @@ export interface RunAdmission {
   admit(run: ShardRun): boolean
   /** The run starts, or was running before a restart. */
   take(run: ShardRun): void
+  /** Gives a run that is being reserved its permit, if it need not wait for one. */
+  tryTake(placeholder: ShardRun): boolean
+  replace(placeholder: ShardRun, run: ShardRun): void
   release(run: ShardRun): void
   onWorkersChanged(): void
 }

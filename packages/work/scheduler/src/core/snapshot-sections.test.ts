@@ -29,9 +29,9 @@ it('a snapshot keeps the index of attributes, and the fact that runs are in use'
 
 it('a section of a later release is refused by its name', () => {
   const writer = new ByteWriter()
-  list(text).write(writer, ['quotas'])
+  list(text).write(writer, ['later'])
   assert.throws(() => readSections(readerOf(writer), new State(4)), {
     code: 'SETTEE_FORMAT_NEWER',
-    message: /quotas/,
+    message: /later/,
   })
 })

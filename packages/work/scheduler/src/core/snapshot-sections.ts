@@ -4,6 +4,8 @@ import { list, text } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { attributeSection } from './attributes.ts'
 import { keySection } from './keys.ts'
+import { holderSection } from './permits/stored-holders.ts'
+import { quotaSection } from './permits/stored-quotas.ts'
 import { claimSection } from './permits/transitions.ts'
 import type { State } from './state.ts'
 
@@ -17,12 +19,14 @@ export interface SnapshotSection {
 const sections: Readonly<Record<string, SnapshotSection>> = {
   attributes: attributeSection,
   claims: claimSection,
+  holders: holderSection,
   ids: {
     isUsed: ({ keptIds }) => keptIds.countAt(0) > 0,
     write: (writer, { keptIds }) => keptIds.write(writer),
     read: (reader, { keptIds }) => keptIds.read(reader),
   },
   keys: keySection,
+  quotas: quotaSection,
   runs: {
     isUsed: (state) => state.hasRuns === true,
     write() {},

@@ -19,6 +19,7 @@ import type { KeyTable } from './key-table.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
 import type { PartitionState } from './partitions/state.ts'
 import type { StoredClaims } from './permits/stored-claims.ts'
+import type { StoredQuota } from './permits/stored-quotas.ts'
 import { Reports } from './reports.ts'
 import type { Timing } from './timing.ts'
 
@@ -273,6 +274,10 @@ export class State {
   readonly reports = new Reports()
   /** The claims of workflows on limits, by the id of the firing. */
   readonly claims = new Map<number, StoredClaims>()
+  /** The names of the limits that each process uses for handlers of its own. */
+  readonly permitHolders = new Map<string, readonly string[]>()
+  /** By the name of the limit. */
+  readonly quotas = new Map<string, StoredQuota>()
   /** Undefined until the first workflow history is used. */
   histories?: HistoryState
   /** Undefined unless the scheduler has partitions. */

@@ -1,6 +1,7 @@
-/** The requests of permits.ts as Bolt exchanges. */
+/** The requests of permits.ts and held-permits.ts as Bolt exchanges. */
 import { exchange } from '@settee/bolt/internal'
 import { flag, list, optional, struct, text, uint } from '@settee/kit/internal/fields'
+import { holdExchanges } from './held-permits.ts'
 import { maxStepClaims, stepClaimFields } from './permits.ts'
 import type { ClaimRequest, ClaimResponse, StepClaim } from './permits.ts'
 
@@ -20,4 +21,5 @@ export const permitExchanges = {
     ),
   ),
   awaitOffer: exchange('awaitOffer', struct({ token: uint }), flag),
+  ...holdExchanges,
 }

@@ -37,8 +37,17 @@ export interface PermitApi {
 /** For one workflow. */
 export const maxStepClaims = 1000
 
-const limit: Field<Limit> = {
-  write: (writer, value) => text.write(writer, JSON.stringify(value)),
+const limitTexts = new WeakMap<Limit, string>()
+
+/** Returns the JSON of a limit. Each start under a long rate needs it. */
+export function encodeLimit(limit: Limit): string {
+  let json = limitTexts.get(limit)
+  if (json === undefined) limitTexts.set(limit, (json = JSON.stringify(limit)))
+  return json
+}
+
+export const limitField: Field<Limit> = {
+  write: (writer, value) => text.write(writer, encodeLimit(value)),
   read: (reader) => JSON.parse(text.read(reader)) as Limit,
 }
-export const stepClaimFields = { tag: text, limit, key: text }
+export const stepClaimFields = { tag: text, limit: limitField, key: text }

@@ -32,6 +32,7 @@ import type { Timetable } from '../core/timing.ts'
 import { badOption, jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { checkPayload } from '../protocol/call.ts'
+import { explainNewFormat } from '../protocol/limit.ts'
 import type { Offer, Profile } from '../protocol/worker-api.ts'
 import { checkExclusions, checkTiming, timetableOf } from '../time/timetable.ts'
 import { checkDeclaration, findOwner, withOwner } from './job-access.ts'
@@ -42,7 +43,7 @@ import { ShardCounts } from './shard-counts.ts'
 type Dependencies = Pick<
   SchedulerCore,
   'state' | 'roster' | 'dispatcher' | 'writer' | 'limits' | 'log' | 'now' | 'isWarming'
-> & { readonly isSecondary?: boolean }
+> & { readonly isSecondary?: boolean; readonly hasFormatVersion: (version: number) => boolean }
 
 /** A job declaration that was refused. */
 export interface Refusal {
@@ -341,6 +342,7 @@ export class Catalog {
       handler: name,
       payload,
     })
+    this.#checkFormat(JSON.parse(options) as Definition)
     const [edits, isUnchanged] = [job ? editsOf(job) : {}, declared === job?.declared]
     const ownsSchedule = setsSchedule(JSON.parse(options) as Edits) && !setsSchedule(edits)
     const scheduleOwner = ownsSchedule ? findOwner(job, rights, isUnchanged) : undefined
@@ -348,6 +350,14 @@ export class Catalog {
     if (isUnchanged && hasSameOwner && !hasLostCatchUp(job!, options, edits)) return
     const draft = withOwner(this.#buildDefinition(name, declared, edits, drafts), scheduleOwner)
     drafts.set(name, markJob(draft, job?.backlog?.firings ?? []))
+  }
+
+  #checkFormat({ limit }: Definition): void {
+    const problem = limit && !this.#scheduler.hasFormatVersion(6) && explainNewFormat(limit)
+    if (!problem) return
+    // The next sweep tries again.
+    this.#reconciledVersion = 0
+    throw badOption(problem)
   }
 
   #buildDefinition(

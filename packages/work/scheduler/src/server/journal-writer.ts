@@ -272,6 +272,7 @@ function toJobError({ code, message }: SetteeError): SetteeError {
 function estimateSize({ kind, content }: Command): number {
   if (kind === 'define' || kind === 'calendar' || kind === 'split' || kind === 'claim')
     return JSON.stringify(content).length
+  if (kind === 'useQuota') return 256 * (content as Content<'useQuota'>).uses.length
   if (kind === 'save') {
     const { entries, problemJson } = (content as Content<'save'>).checkpoint
     return 128 + problemJson.length + lengthOfEntries(entries)

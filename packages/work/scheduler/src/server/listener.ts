@@ -22,7 +22,7 @@ import { requireEnqueue, rightsOf } from './job-access.ts'
 import type { WorkflowHistories } from '../histories/server/histories.ts'
 import type { ManagedJobs } from './managed-jobs.ts'
 import type { PartitionHooks } from './partitioning.ts'
-import type { StepPermits } from './permits/step-permits.ts'
+import type { Permits } from './permits/permits.ts'
 import type { Receipts } from './receipts.ts'
 
 /** The handlers behind the listener. `worker` is the id from the client's hello. */
@@ -43,7 +43,7 @@ export interface ListenerHandlers {
   >
   readonly eagerStarts: Pick<EagerStarts, 'apiOf'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
-  readonly permits: { readonly steps: Pick<StepPermits, 'claim' | 'awaitOffer'> }
+  readonly permits: Pick<Permits, 'steps' | 'held'>
   readonly receipts: Pick<Receipts, 'enqueue' | 'probe'>
   /**
    * Called when the worker's connection was lost or replaced. It is never called after a newer
@@ -160,6 +160,8 @@ export function createAnswerer(
       histories.staging.stage(allow(request).job, request.id, request.text, request.isTemporary),
     claim: (request) => scheduler.permits.steps.claim(worker, request, rights),
     awaitOffer: ({ token }) => scheduler.permits.steps.awaitOffer(worker, token),
+    holdPermits: (request) => scheduler.permits.held!.hold(worker, request, rights),
+    awaitPermits: () => scheduler.permits.held!.awaitOffer(worker),
     unstage: (request) => histories.staging.unstage(allow(request).job, request.id),
     inspect: (request) => histories.inspections.serve(allow(request).job, request.id, request.text),
     readInspection: async ({ key, from }) => histories.inspections.read(worker, key, from),

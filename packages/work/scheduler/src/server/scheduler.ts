@@ -439,7 +439,7 @@ export class Scheduler {
     this.durables.sweep(this.steadyMs)
     this.histories.sweep(this.steadyMs)
     this.eviction.sweep()
-    this.permits.sweep()
+    this.permits.sweep(sweepIntervalMs)
     this.managedJobs.removeEnded()
     void this.catalog.reconcile()
     if (state.leases.open.size > 0 && this.steadyMs >= state.steadyMs + steadyTimeWriteIntervalMs)

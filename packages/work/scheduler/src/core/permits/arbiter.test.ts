@@ -5,7 +5,7 @@ import { Arbiter, type ClaimUpdate } from './arbiter.ts'
 
 /** Returns a function that reports updates at a time, and returns the ids of the offers. */
 function connect(numbers: Omit<Limit, 'name'>, arbiter = new Arbiter()) {
-  const { unsent } = arbiter.open(0, 0)
+  const { unsent } = arbiter.open(0)
   const limit = defineLimit('bank', numbers)
   const base = {
     id: 0,
@@ -63,7 +63,7 @@ it('a key with 10,000 claims delays another by one turn, and nothing is left aft
   report(0, { id: 10_000, key: 'small' })
   for (const id of order) order.push(...report(0, { id, phase: 'ended' }))
   assert.deepEqual([order.length, order.indexOf(10_000)], [10_001, 2])
-  arbiter.dropIdleLimits(0)
+  arbiter.sweep(0, 0)
   assert.equal(arbiter.queues.size, 0)
 })
 
@@ -73,6 +73,8 @@ it('an invalid limit is refused', () => {
   const invalid = [
     undefined, {}, { concurrency: 0 }, { perKey: null }, { perKey: '1' }, { perSecond: 1.5 },
     { perSecond: 0.001 }, { perSecond: NaN }, { concurrency: Infinity }, { perMinute: 1 },
+    { rate: 5 }, { rate: [] }, { rate: null }, { rate: { count: 5 } }, { ratePerKey: [{ count: 0, periodMs: 1 }] },
+    { rate: { count: 1, periodMs: 4e10 } }, { rate: { count: 1, periodMs: 1, per: 'day' } },
   ]
   for (const options of invalid)
     assert.throws(() => defineLimit('bank', options as never), { code })

@@ -4,11 +4,13 @@
  *
  *     parked ◄─► waiting ◄─► offered ─► held ─► ended
  *
- * An offer counts towards the rate until a whole window after it was taken. So starts do not bunch
+ * An offer counts towards the rates until a whole window after it was taken. So starts do not bunch
  * up, however late their workers take them.
  */
-import { MinHeap, Queue } from '@settee/kit/internal'
+import { MinHeap } from '@settee/kit/internal'
 import type { Limit } from '../../protocol/limit.ts'
+import { encodeLimit } from '../../protocol/permits.ts'
+import type { Quota } from './quota.ts'
 
 export type ClaimPhase = 'parked' | 'waiting' | 'offered' | 'held' | 'ended'
 
@@ -42,39 +44,66 @@ export interface KeyQueue {
   /** The claims that are offered or held, and all others. */
   usedCount: number
   waitingCount: number
+  offeredCount: number
 }
+
+/**
+ * Offers that no worker takes are returned and made again, which must not cost as much as the backlog.
+ * The offers of a partition that fails also count as starts.
+ */
+const maxOffers = 256
 
 export class LimitQueue {
   limit: Limit
+  readonly quota: Quota
   readonly keys = new Map<string, KeyQueue>()
   usedCount = 0
   waitingCount = 0
   /** The keys that may be able to use a permit, the next one first. */
   readonly #turns = new Set<KeyQueue>()
-  /** The times of the starts within the window. */
-  readonly #starts = new Queue<number>()
-  readonly #restartedMs: number
+  /** A new iterator would first pass all the keys that were deleted. */
+  #turnIterator: Iterator<KeyQueue, undefined> | undefined
+  /** The keys that have used up a rate, by the time at which they get a turn again. */
+  #resting = new MinHeap<string>()
+  readonly #restingUntilMs = new Map<string, number>()
   #offeredCount = 0
   #statedAt = 0
 
-  /** @param restartedMs the starts before this time are unknown. */
-  constructor(limit: Limit, restartedMs: number) {
+  constructor(limit: Limit, quota: Quota, nowMs: number) {
     this.limit = limit
-    this.#restartedMs = restartedMs
+    this.quota = quota
+    quota.restate(limit, nowMs)
   }
 
   /** The numbers that were stated last apply to all claims. */
-  restate(limit: Limit, statedAt: number): void {
+  restate(limit: Limit, statedAt: number, nowMs: number): void {
     if (statedAt < this.#statedAt) return
-    if (limit.perKey !== this.limit.perKey) for (const key of this.keys.values()) this.enter(key)
-    this.limit = limit
     this.#statedAt = statedAt
+    if (limit === this.limit || encodeLimit(limit) === encodeLimit(this.limit)) return
+    const keyNumbersOf = (one: Limit): string => JSON.stringify([one.perKey, one.ratePerKey])
+    if (keyNumbersOf(limit) !== keyNumbersOf(this.limit)) {
+      this.#resting = new MinHeap()
+      this.#restingUntilMs.clear()
+      for (const key of this.keys.values()) this.enter(key)
+    }
+    this.limit = limit
+    this.quota.restate(limit, nowMs)
+  }
+
+  /** @param now the wall time. After the clock was set back, new numbers must still apply. */
+  sweep(nowMs: number, now: number): void {
+    this.#statedAt = Math.min(this.#statedAt, now)
+    this.#turnIterator = undefined
+    this.quota.prune(nowMs)
   }
 
   keyOf(name: string): KeyQueue {
-    if (!this.keys.has(name))
-      this.keys.set(name, { name, queue: this, lanes: new Map(), usedCount: 0, waitingCount: 0 })
-    return this.keys.get(name)!
+    let key = this.keys.get(name)
+    if (key === undefined) {
+      key = { name, queue: this, lanes: new Map(), usedCount: 0, waitingCount: 0, offeredCount: 0 }
+      this.keys.set(name, key)
+    }
+    return key
   }
 
   /** Gives the key a turn, unless it has one or needs none. */
@@ -95,17 +124,24 @@ export class LimitQueue {
     if (key.usedCount + key.waitingCount === 0) this.keys.delete(key.name)
   }
 
-  countStart(nowMs: number): void {
-    if (this.limit.perSecond !== undefined) this.#starts.push(nowMs)
+  /** Whether a new claim may have a permit at once, without overtaking any other. */
+  admits(name: string, nowMs: number): boolean {
+    const key = this.keys.get(name)
+    this.#endRests(nowMs)
+    if (this.#turns.size > 0 || (key?.waitingCount ?? 0) > 0 || !this.#hasRoom(nowMs)) return false
+    const hasKeyRoom = (key?.usedCount ?? 0) < (this.limit.perKey ?? Infinity)
+    return hasKeyRoom && this.quota.findWaitMs(name, key?.offeredCount ?? 0, nowMs) === 0
   }
 
   /** Returns the claim that gets the next permit, if one is free. */
   offerNext(nowMs: number): QueuedClaim | undefined {
-    const { concurrency = Infinity, perKey = Infinity } = this.limit
-    if (this.usedCount >= concurrency || this.findRateWaitMs(nowMs) > 0) return undefined
-    for (const key of this.#turns) {
-      this.#turns.delete(key)
-      const claim = key.usedCount < perKey ? takeFirst(key) : undefined
+    this.#endRests(nowMs)
+    if (this.#turns.size === 0 || this.#offeredCount >= maxOffers || !this.#hasRoom(nowMs))
+      return undefined
+    const { perKey = Infinity } = this.limit
+    for (let key = this.#takeTurn(); key !== undefined; key = this.#takeTurn()) {
+      const mayStart = key.usedCount < perKey && !this.#restIfExhausted(key, nowMs)
+      const claim = mayStart ? takeFirst(key) : undefined
       if (claim === undefined) continue
       this.move(claim, 'offered')
       return claim
@@ -113,29 +149,68 @@ export class LimitQueue {
     return undefined
   }
 
-  /** How long the rate forbids an offer at least. It is infinite while offers use all of it. */
-  findRateWaitMs(nowMs: number): number {
-    const { perSecond = Infinity } = this.limit
-    const windowStartMs = nowMs - 1000 / Math.min(perSecond, 1)
-    while ((this.#starts.peek() ?? Infinity) <= windowStartMs) this.#starts.shift()
-    if (perSecond === Infinity) return 0
-    if (this.#restartedMs > windowStartMs) return this.#restartedMs - windowStartMs
-    if (this.#offeredCount + this.#starts.length < perSecond) return 0
-    return (this.#starts.peek() ?? Infinity) - windowStartMs
+  /** How long the rates of the total, or those of a key, forbid an offer at least. */
+  findRateWaitMs(nowMs: number, key?: KeyQueue): number {
+    return this.quota.findWaitMs(key?.name, key?.offeredCount ?? this.#offeredCount, nowMs)
+  }
+
+  /** The time after which a rate may allow a waiting claim to start; 0 if no rate is in the way. */
+  findWakeMs(nowMs: number): number {
+    if (this.waitingCount === 0) return 0
+    const restMs = this.#resting.minKey < Infinity ? this.#resting.minKey - nowMs : 0
+    return this.findRateWaitMs(nowMs) || restMs
   }
 
   /** Whether a new queue would behave in the same way. */
-  isIdle(nowMs: number): boolean {
-    return this.keys.size === 0 && this.findRateWaitMs(nowMs) === 0 && this.#starts.length === 0
+  get isIdle(): boolean {
+    return this.keys.size === 0 && this.quota.isIdle
+  }
+
+  #hasRoom(nowMs: number): boolean {
+    return this.usedCount < (this.limit.concurrency ?? Infinity) && this.findRateWaitMs(nowMs) === 0
+  }
+
+  #takeTurn(): KeyQueue | undefined {
+    const key = (this.#turnIterator ??= this.#turns.values()).next().value
+    if (key !== undefined) this.#turns.delete(key)
+    // An idle iterator would keep every earlier table of the set alive.
+    if (this.#turns.size === 0) this.#turnIterator = undefined
+    return key
+  }
+
+  /** If offers use up the rate, the key gets its next turn when one of them changes. */
+  #restIfExhausted(key: KeyQueue, nowMs: number): boolean {
+    const untilMs = nowMs + this.findRateWaitMs(nowMs, key)
+    if (untilMs === nowMs) return false
+    if (untilMs < (this.#restingUntilMs.get(key.name) ?? Infinity)) {
+      this.#restingUntilMs.set(key.name, untilMs)
+      this.#resting.push(untilMs, key.name)
+    }
+    return true
+  }
+
+  #endRests(nowMs: number): void {
+    while (this.#resting.minKey <= nowMs) {
+      const name = this.#resting.pop()!
+      this.#restingUntilMs.delete(name)
+      if (this.keys.has(name)) this.enter(this.keys.get(name)!)
+    }
   }
 
   #count(claim: QueuedClaim, sign: 1 | -1): void {
     const { key, phase, source } = claim
     if (phase === 'ended') return
-    const counter = phase === 'offered' || phase === 'held' ? 'usedCount' : 'waitingCount'
-    key[counter] += sign
-    this[counter] += sign
-    if (phase === 'offered') this.#offeredCount += sign
+    if (phase === 'offered' || phase === 'held') {
+      key.usedCount += sign
+      this.usedCount += sign
+    } else {
+      key.waitingCount += sign
+      this.waitingCount += sign
+    }
+    if (phase === 'offered') {
+      key.offeredCount += sign
+      this.#offeredCount += sign
+    }
     if (phase !== 'waiting') return
     const lane = key.lanes.get(source) ?? { claims: new MinHeap<QueuedClaim>(), count: 0 }
     if (sign === 1) lane.claims.push(claim.rank, claim)

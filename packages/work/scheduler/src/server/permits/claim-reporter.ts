@@ -1,5 +1,5 @@
 /**
- * Reports the changes of a partition's claims to the arbiter, one request at a time, and receives the
+ * Reports the changes of another partition's claims to the arbiter, one request at a time, and receives the
  * offers. After any failure it opens a new session and reports all claims again.
  */
 import { messageOf, runWithContext } from '@settee/kit/internal'
@@ -69,7 +69,7 @@ export class ClaimReporter {
 
   async #send(): Promise<void> {
     const [host, table] = [this.#host, this.#table]
-    const partition = host.state.partition?.index ?? 0
+    const partition = host.state.partition!.index
     const session = (this.#session ??= await this.#open(partition))
     const updates = table.takeUpdates(maxUpdates)
     session.backlogCount = Math.max(session.backlogCount - updates.length, 0)
@@ -78,7 +78,7 @@ export class ClaimReporter {
       session: session.id,
       sequence: ++session.sequence,
       updates,
-      stalledJobs: table.listStalledJobs(),
+      stalledJobs: table.listStalled(),
       isComplete: session.backlogCount === 0,
     })
     if (!host.isRunning) return
@@ -90,7 +90,7 @@ export class ClaimReporter {
     const { claims, changed } = this.#table
     const id = await callService(this.#host, 0, 'limit.open', { partition })
     // The write proves that no later leader has permits of which this one knows nothing.
-    if (partition > 0) await this.#host.writer.durable()
+    await this.#host.writer.durable()
     changed.clear()
     for (const claim of claims.values()) changed.add(claim)
     return { id, sequence: 0, backlogCount: changed.size }

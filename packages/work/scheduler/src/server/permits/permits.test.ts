@@ -175,5 +175,6 @@ it('a limit holds across partitions while they grow, restart and lose contact', 
     ends.at(-1)!()
   }
   await all.pass(1000)
-  assert.deepEqual(viewOf(all.clusters[0]!), { count: 0, items: [] })
+  const { now: _now, ...view } = viewOf(all.clusters[0]!)
+  assert.deepEqual(view, { count: 0, items: [] })
 })

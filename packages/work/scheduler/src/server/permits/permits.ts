@@ -2,11 +2,15 @@
  * Joins the parts that enforce the limits of protocol/limit.ts.
  *
  *     StepPermits ─┬─► ClaimTable ─► ClaimReporter ── claims ─► LimitOwner, in partition 0
- *     RunPermits ──┘        ▲─────────────────────── offers ───┘
+ *     RunPermits ──┤        ▲─────────────────────── offers ───┘
+ *     HeldPermits ─┘
+ *
+ * Only partition 0 has HeldPermits, and it needs no ClaimReporter.
  */
 import type { Meter } from '@settee/kit/internal'
 import { ClaimReporter } from './claim-reporter.ts'
 import { ClaimTable } from './claim-table.ts'
+import { HeldPermits } from './held-permits.ts'
 import { LimitOwner } from './limit-owner.ts'
 import type { PermitHost } from './ports.ts'
 import { RunPermits } from './run-permits.ts'
@@ -16,17 +20,20 @@ export class Permits {
   readonly steps: StepPermits
   readonly runs: RunPermits
   readonly owner: LimitOwner | undefined
+  readonly held: HeldPermits | undefined
   readonly #host: PermitHost
   readonly #table: ClaimTable
-  readonly #reporter: ClaimReporter
+  readonly #reporter: ClaimReporter | undefined
 
   constructor(host: PermitHost, meter: Meter) {
     this.#host = host
-    this.#table = new ClaimTable(host, () => void this.#reporter.report())
-    this.#reporter = new ClaimReporter(host, this.#table)
-    this.steps = new StepPermits(host, this.#table, this.#reporter)
-    this.runs = new RunPermits(host, this.#table, this.#reportStalls)
-    this.owner = host.isSecondary ? undefined : new LimitOwner(host, meter)
+    const onStart: ClaimTable['onStart'] = (claim) => this.owner?.noteStart(claim)
+    const table = (this.#table = new ClaimTable(host, this.#reportSoon, onStart))
+    const owner = (this.owner = host.isSecondary ? undefined : new LimitOwner(host, table, meter))
+    this.#reporter = host.isSecondary ? new ClaimReporter(host, table) : undefined
+    this.held = owner && new HeldPermits(host, table, owner)
+    this.steps = new StepPermits(host, table, () => this.#reporter?.report() ?? owner!.decide())
+    this.runs = new RunPermits(host, table, owner, this.#reportStalls)
   }
 
   /** The number of claims in this partition, for leak checks. */
@@ -35,10 +42,10 @@ export class Permits {
   }
 
   start(): void {
-    const { state, steadyMs } = this.#host
-    if (this.owner !== undefined && state.jobs.size > 0) this.owner.arbiter.restartedMs = steadyMs
+    this.owner?.start()
+    this.held?.start()
     this.steps.start()
-    state.listeners.add({
+    this.#host.state.listeners.add({
       onJob: this.#reportStalls,
       onFiring: (firing) => this.steps.review(firing),
       onRun: ({ phase, firing }) => {
@@ -51,18 +58,25 @@ export class Permits {
 
   stop(): void {
     this.owner?.stop()
-    this.#reporter.sweep()
+    this.held?.stop()
+    this.#reporter?.sweep()
     this.steps.sweep(Infinity)
   }
 
-  sweep(): void {
+  sweep(elapsedMs: number): void {
     this.steps.sweep(this.#host.steadyMs)
+    this.held?.sweep(elapsedMs)
     this.#table.sweep()
-    this.#reporter.sweep()
+    this.#reporter?.sweep()
     this.owner?.sweep()
   }
 
+  readonly #reportSoon = (): void => {
+    this.owner?.schedule()
+    void this.#reporter?.report()
+  }
+
   readonly #reportStalls = (): void => {
-    if (this.size > 0) void this.#reporter.report()
+    if (this.size > 0) this.#reportSoon()
   }
 }

@@ -13,6 +13,8 @@ export interface PermitHost extends SchedulerCore {
   readonly peers: PartitionPeers | undefined
   readonly isSecondary: boolean
   readonly isRunning: boolean
+  readonly limits: SchedulerCore['limits'] & { readonly silenceMs: number }
+  readonly hasFormatVersion: (version: number) => boolean
 }
 
 export interface SessionReport extends ClaimReport {
@@ -27,18 +29,17 @@ export interface PermitServices {
   /** Returns the id of a new session, which replaces the partition's earlier one. */
   'limit.open': (request: { readonly partition: number }) => Promise<string>
   /** Returns the ids of the claims that have a new offer. */
-  'limit.report': (report: SessionReport) => number[]
+  'limit.report': (report: SessionReport) => Promise<number[]>
   /** Asks a partition for a report. */
   'limit.prompt': (request: object) => void
 }
 
 export async function callService<Name extends keyof PermitServices>(
-  { peers, services, isSecondary }: PermitHost,
+  { peers }: PermitHost,
   partition: number,
   name: Name,
   request: Parameters<PermitServices[Name]>[0],
 ): Promise<Awaited<ReturnType<PermitServices[Name]>>> {
-  if (partition === 0 && !isSecondary) return services.get(name)!(request as never) as never
   if (peers === undefined) throw jobError('SETTEE_JOB_BUSY', 'the partitions have not started yet')
   return peers.call<never>(partition, name, request)
 }

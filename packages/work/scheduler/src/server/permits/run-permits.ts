@@ -5,17 +5,25 @@ import type { ShardRun } from '../../core/state.ts'
 import { readHeaders } from '../../protocol/attributes.ts'
 import { limitKeyHeader, maxLimitKeyLength } from '../../protocol/limit.ts'
 import type { Claim, Claimant, ClaimTable } from './claim-table.ts'
+import type { LimitOwner } from './limit-owner.ts'
 import type { PermitHost } from './ports.ts'
 
 export class RunPermits implements RunAdmission {
   readonly onWorkersChanged: () => void
   readonly #host: PermitHost
   readonly #table: ClaimTable
+  readonly #owner: LimitOwner | undefined
   readonly #claims = new Map<ShardRun, Claim>()
 
-  constructor(host: PermitHost, table: ClaimTable, onWorkersChanged: () => void) {
+  constructor(
+    host: PermitHost,
+    table: ClaimTable,
+    owner: LimitOwner | undefined,
+    onWorkersChanged: () => void,
+  ) {
     this.#host = host
     this.#table = table
+    this.#owner = owner
     this.onWorkersChanged = onWorkersChanged
   }
 
@@ -36,7 +44,32 @@ export class RunPermits implements RunAdmission {
   }
 
   take(run: ShardRun): void {
-    this.#table.move(this.#claimOf(run), 'held')
+    const claim = this.#claimOf(run)
+    if (claim.phase !== 'held') this.#table.move(claim, 'held')
+  }
+
+  /** Only partition 0 can decide without a request. */
+  tryTake(run: ShardRun): boolean {
+    if (this.#owner === undefined) return false
+    const claimant = this.#createClaimant(run)
+    const { job, trace } = run.firing
+    const update = {
+      id: this.#table.nextId,
+      phase: 'held',
+      limit: job.policy.limit!,
+      statedAt: this.#host.now,
+      key: readLimitKey(trace),
+      priority: claimant.priority,
+      source: job.name,
+    } as const
+    if (!this.#owner.admit(update)) return false
+    this.#claims.set(run, this.#table.addAdmitted(claimant, update))
+    return true
+  }
+
+  replace(placeholder: ShardRun, run: ShardRun): void {
+    const claim = this.#claims.size === 0 ? undefined : this.#claims.get(placeholder)
+    if (claim !== undefined && this.#claims.delete(placeholder)) this.#claims.set(run, claim)
   }
 
   release(run: ShardRun): void {
@@ -47,22 +80,33 @@ export class RunPermits implements RunAdmission {
   }
 
   #claimOf(run: ShardRun): Claim {
-    if (this.#claims.has(run)) return this.#claims.get(run)!
+    let claim = this.#claims.get(run)
+    if (claim === undefined) {
+      const { job, trace } = run.firing
+      const wanted = { limit: job.policy.limit!, key: readLimitKey(trace) }
+      claim = this.#table.add(this.#createClaimant(run), wanted, this.#host.now)
+      this.#claims.set(run, claim)
+    }
+    return claim
+  }
+
+  #createClaimant(run: ShardRun): Claimant {
     const host = this.#host
-    const { job, trace } = run.firing
-    const claimant: Claimant = {
-      job,
+    return {
+      group: run.firing.job,
       priority: priorityOf(run),
-      hasWorker: () => false,
+      hasWorker: hasNoWorker,
       onOfferChanged() {
         host.dispatcher.readmit(run)
         host.wake()
       },
     }
-    const header = readHeaders(trace)[limitKeyHeader]
-    const key = typeof header === 'string' ? header.slice(0, maxLimitKeyLength) : ''
-    const claim = this.#table.add(claimant, { limit: job.policy.limit!, key }, host.now)
-    this.#claims.set(run, claim)
-    return claim
   }
+}
+
+const hasNoWorker = (): boolean => false
+
+function readLimitKey(trace: string): string {
+  const header = trace.includes(limitKeyHeader) ? readHeaders(trace)[limitKeyHeader] : undefined
+  return typeof header === 'string' ? header.slice(0, maxLimitKeyLength).toWellFormed() : ''
 }

@@ -4,16 +4,16 @@ import { findLeaseToken } from '../../core/permits/transitions.ts'
 import type { JobRights } from '../../core/roster.ts'
 import type { Firing, Job } from '../../core/state.ts'
 import { badOption, jobError } from '../../errors.ts'
-import { checkLimit, checkLimitKey } from '../../protocol/limit.ts'
+import { checkLimit, checkLimitKey, explainNewFormat } from '../../protocol/limit.ts'
 import type { ClaimRequest, ClaimResponse, StepClaim } from '../../protocol/permits.ts'
 import { findLimitDenial } from '../job-access.ts'
 import { Waits } from '../waits.ts'
-import type { ClaimReporter } from './claim-reporter.ts'
 import type { Claim, Claimant, ClaimTable } from './claim-table.ts'
 import type { PermitHost } from './ports.ts'
 
 /** It has only the id of its firing, which may be evicted. */
 interface Workflow extends Claimant {
+  readonly group: Job
   readonly firing: number
   /** By tag. */
   readonly claims: Map<string, Claim>
@@ -23,22 +23,21 @@ interface Workflow extends Claimant {
   isWaking: boolean
 }
 
-/** For one partition. A claim stays in memory while its workflow is evicted. */
-const maxClaims = 250_000
 const maxTagLength = 300
 
 export class StepPermits {
   readonly #host: PermitHost
   readonly #table: ClaimTable
-  readonly #reporter: ClaimReporter
+  /** Sends the changes to the arbiter, and receives its offers. */
+  readonly #report: () => Promise<void> | void
   /** By the id of the firing. */
   readonly #workflows = new Map<number, Workflow>()
   readonly #waits = new Waits<number, true>()
 
-  constructor(host: PermitHost, table: ClaimTable, reporter: ClaimReporter) {
+  constructor(host: PermitHost, table: ClaimTable, report: () => Promise<void> | void) {
     this.#host = host
     this.#table = table
-    this.#reporter = reporter
+    this.#report = report
   }
 
   start(): void {
@@ -67,7 +66,7 @@ export class StepPermits {
     if (workflow.token === token && workflow.sequence > sequence) throw outdatedError()
     Object.assign(workflow, { token, sequence })
     const refusal = this.#replaceClaims(workflow, wanted, rights)
-    await this.#reporter.report()
+    await this.#report()
     if (this.#findFiring(worker, token) === undefined) return undefined
     if (workflow.sequence > sequence) throw outdatedError()
     const granted = await this.#takeOffers(workflow)
@@ -108,7 +107,7 @@ export class StepPermits {
   #workflowOf(job: Job, firing: number): Workflow {
     const { state } = this.#host
     const workflow: Workflow = this.#workflows.get(firing) ?? {
-      job,
+      group: job,
       firing,
       priority: state.firings.get(firing)?.priority || job.policy.priority,
       claims: new Map(),
@@ -150,14 +149,14 @@ export class StepPermits {
   }
 
   #findRefusal({ limit }: StepClaim, rights: JobRights, isNew: boolean): string | undefined {
-    if (isNew && this.#table.claims.size >= maxClaims)
-      return `${maxClaims} steps and jobs are waiting for limits, which is the maximum`
-    return findLimitDenial(rights, limit)?.message
+    const shortage = isNew ? this.#table.findShortage() : undefined
+    const formatProblem = this.#host.hasFormatVersion(6) ? undefined : explainNewFormat(limit)
+    return shortage ?? formatProblem ?? findLimitDenial(rights, limit)?.message
   }
 
   /** Returns the tags of the permits when they are durable, or undefined if the run was lost. */
   async #takeOffers(workflow: Workflow): Promise<string[] | undefined> {
-    const { job, firing, token, sequence } = workflow
+    const { group: job, firing, token, sequence } = workflow
     const claims = Array.from(workflow.claims, ([tag, claim]) => {
       if (claim.phase === 'offered') this.#table.move(claim, 'held')
       return { tag, limit: claim.limit, key: claim.key, isHeld: claim.phase === 'held' }
@@ -184,7 +183,7 @@ export class StepPermits {
 
   async #wake(workflow: Workflow): Promise<void> {
     const { state, writer, eviction } = this.#host
-    const { job, firing } = workflow
+    const { group: job, firing } = workflow
     try {
       await eviction.recallById(job, firing)
       if (state.firings.get(firing)?.phase === 'deferred') writer.decide('due', { firing })
