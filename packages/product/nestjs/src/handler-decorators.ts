@@ -63,7 +63,7 @@ export function Serve<Offered extends Methods>(
  */
 export function Consume<Body>(
   topic: Topic<Body>,
-  options?: ConsumeOptions,
+  options?: ConsumeOptions<NoInfer<Body>>,
 ): TypedMethodDecorator<Handler<Body>> {
   checkDefinition('@Consume()', 'topic()', topic)
   return decorateMethod('@Consume', (handle) => consume(topic, handle, options))

@@ -198,10 +198,11 @@ const contract = defineContract('settee.Mq', {
   }),
   discard: method({
     http: 'POST /topics/:topic/groups/:group/discard',
-    summary: 'Discard dead letters.',
+    summary: 'Discard dead letters, or messages that wait for newer code.',
     request: v.object({
       ...deadFields,
       all: flag('Discard all dead letters of the group.'),
+      rejected: flag('Discard all messages that the schemas of all running consumers reject.'),
     }),
     response: countResponse,
   }),

@@ -1,5 +1,5 @@
 export { consume, type ConsumeOptions } from './client/consume.ts'
-export type { Handler } from './client/consumer.ts'
+export type { FailureHandler, Handler } from './client/consumer.ts'
 export type { Message } from './client/handled-message.ts'
 export { queueSettings } from './client/link.ts'
 export { producer, type Producer, type SendOptions, type Sent } from './client/producer.ts'

@@ -14,7 +14,7 @@ import { topic } from './client/topic.ts'
 import { mqError } from './errors.ts'
 import { checkText, type Envelope } from './protocol/message.ts'
 
-export { OutcomeError } from './client/consumer.ts'
+export { OutcomeError } from './client/outcomes.ts'
 export { comparedProperties, retryId, type RelaySendOptions } from './client/producer.ts'
 export { toPlainJson } from './client/exact-json.ts'
 export { isSamePosition, noPosition, position, siteGroupPrefix } from './core/position.ts'
@@ -74,7 +74,10 @@ export interface RelayedBody {
 
 export type Relay = Pick<Consumer<RelayedBody>, 'start' | 'stop'>
 
-export interface RelayOptions extends Omit<ConsumeOptions, 'broadcast'> {
+export interface RelayOptions extends Omit<
+  ConsumeOptions,
+  'broadcast' | 'onFailure' | 'limit' | 'limitKey'
+> {
   readonly group: string
   /** Used in place of `group` if only this group exists. */
   readonly formerGroup?: string

@@ -32,7 +32,9 @@ export function DeadDialogs(props: DeadProps): ReactNode {
 }
 
 /** While it is open, its selection can shrink but never grow, and never becomes "all". */
-function DeadDialog(props: DeadProps & { readonly method: 'revive' | 'discard' }): ReactNode {
+export function DeadDialog(
+  props: DeadProps & { readonly method: 'revive' | 'discard' },
+): ReactNode {
   const { t } = useMessages(pageMessages)
   const { topic, group, method, selection } = props
   const [opened, setOpened] = useState<DeadSelection>()

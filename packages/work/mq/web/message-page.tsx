@@ -31,7 +31,7 @@ import { showTag } from '../src/labels.ts'
 import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { groupLink, mq, topicLink } from './api.ts'
 import { formatBody } from './body-text.ts'
-import { DeadDialogs } from './dialogs.tsx'
+import { DeadDialog, DeadDialogs } from './dialogs.tsx'
 import { pageMessages } from './page-messages.ts'
 import './section.css'
 
@@ -137,7 +137,7 @@ function DeliveryPanel({
 }: DetailProps & { readonly delivery: GroupDelivery }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const { topic } = detail
-  const { group, status, steps, reason } = delivery
+  const { group, status, steps, reason, awaitsNewCode, progress, lines = [] } = delivery
   const timelineItems = steps.map(({ at, kind, note }): Happening => ({
     at: format.offset(at - detail.at),
     tone: tones[kind] ?? 'calm',
@@ -145,7 +145,10 @@ function DeliveryPanel({
     ...(kind === 'delivered' && { who: note }),
     ...(kind === 'failed' && { why: t.text(note) }),
   }))
-  const hint = t.orElse('', `why.${status}`, { duration: format.countdown(delivery.leftMs) })
+  const selection = { offsets: [detail.offset!], count: 1, items: [] }
+  const hint = awaitsNewCode
+    ? t('awaitsNewCode')
+    : t.orElse('', `why.${status}`, { duration: format.countdown(delivery.leftMs) })
   return (
     <section className="panel stack mq-name" aria-label={group}>
       <div className="head-row">
@@ -155,18 +158,27 @@ function DeliveryPanel({
         <Label tone={tones[status] ?? 'calm'}>{t(`is.${status}`)}</Label>
         {status === 'dead' ? (
           <div className="head-row head-row-end">
-            <DeadDialogs
-              topic={topic}
-              group={group}
-              selection={{ offsets: [detail.offset!], count: 1, items: [] }}
-            />
+            <DeadDialogs topic={topic} group={group} selection={selection} />
+          </div>
+        ) : null}
+        {awaitsNewCode ? (
+          <div className="head-row head-row-end">
+            <DeadDialog method="discard" topic={topic} group={group} selection={selection} />
           </div>
         ) : null}
         {hint === '' ? null : <span className="quiet">{hint}</span>}
       </div>
       {delivery.mayLackSteps ? <p className="quiet">{t('mayLackSteps')}</p> : null}
-      {delivery.mayLackSteps && reason !== '' ? <p>{t.text(reason)}</p> : null}
+      {(delivery.mayLackSteps || awaitsNewCode) && reason !== '' ? <p>{t.text(reason)}</p> : null}
       {steps.length === 0 ? null : <Timeline happenings={timelineItems} />}
+      {progress === undefined ? null : <p>{t('progress', progress)}</p>}
+      {lines.length === 0 ? null : (
+        <div className="mq-body" translate="no">
+          <pre tabIndex={0} aria-label={t('handlerLog')}>
+            {lines.map(({ at, text }) => `${format.offset(at - detail.at)}  ${text}`).join('\n')}
+          </pre>
+        </div>
+      )}
     </section>
   )
 }

@@ -57,8 +57,8 @@ export const queueMessages = defineMessages(
       '{group} 的死信阻塞了 {topic} 中同一顺序键的 {count} 条后续消息；请重新投递或丢弃这些死信',
     'incident.passedOver':
       "{group} 的标签或过滤条件已扩大，此前最多跳过了 {topic} 中 {count} 条现在符合条件的消息；如需处理，请执行 settee mq replay '{topic}' '{group}' @{offset}（已处理的消息也会再次投递），然后在“消息”页面关闭报告",
-    'incident.mistake':
-      '{group} 的处理函数有错误，{topic} 的消息 @{offset} 在等待（{reason}）；请部署修正后的处理函数，队列会自动重试',
+    'incident.unknownBody':
+      '{group} 正在运行的消费者都无法理解 {topic} 的 {count} 条消息，例如 @{offset}（{reason}）；请部署 schema 能接受它们的消费者，或丢弃这些消息',
     'incident.jammed':
       '{group} 收不到 {topic} 的新消息：已有 {count} 条失败或被其阻塞；请排除原因，并重新投递或丢弃死信',
     'incident.unserved':

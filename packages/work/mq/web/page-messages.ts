@@ -76,6 +76,9 @@ export const pageMessages = extendMessages(
     'why.half':
       'The message is not delivered until its producer reports the outcome of its transaction. If no producer can, check the producer’s database and commit or roll back here.',
     'why.blocked': 'An earlier message with the same order key is not finished.',
+    awaitsNewCode: 'It waits for a consumer whose schema accepts its body.',
+    progress: 'Progress: {done} of {total}',
+    handlerLog: 'Log of the handler',
     'why.retrying': 'Next attempt in {duration}.',
     'why.filtered': 'The group subscribes to other tags, or its filter does not match.',
     'why.skipped':
@@ -226,6 +229,9 @@ export const pageMessages = extendMessages(
     'why.half':
       '生产者告知事务结果之前，此消息不会投递。若生产者已无法告知，请核对其数据库后在此决议。',
     'why.blocked': '同一顺序键的前序消息尚未完成。',
+    awaitsNewCode: '正在等待 schema 能接受该消息体的消费者。',
+    progress: '进度：{done} / {total}',
+    handlerLog: '处理函数的日志',
     'why.retrying': '{duration}后重试。',
     'why.filtered': '该消费组订阅的是其他 Tag，或其过滤条件不匹配。',
     'why.skipped': '被手动跳过，或当时尚未订阅此类消息。',

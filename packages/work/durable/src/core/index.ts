@@ -13,6 +13,6 @@ export {
   type Report,
 } from './problem.ts'
 export type { CallResult, StepEnding } from './step-ending.ts'
-export { classifyByPolicy, holdStep, retryPolicy } from './step-failure.ts'
+export { classifyByPolicy, holdStep, retryPolicy, type FailurePolicy } from './step-failure.ts'
 export { classifyFailure, classifyMistake, holdBadResult } from './step-mistakes.ts'
 export { decideUnrecorded, type PastAttempt, type Release, type UndoneStep } from './unrecorded.ts'

@@ -19,7 +19,8 @@ export interface StepEnding {
    */
   readonly askedMs?: number
   /**
-   * The attempt was interrupted after it had made progress, so the retry policy ignores it.
+   * The attempt was interrupted by a shutdown, or after it had made progress, so the retry policy
+   * ignores it.
    * @internal
    */
   readonly isUncounted?: true

@@ -57,8 +57,21 @@ export function classifyByPolicy(
     return { status: 'unknown', error, isHopeless: true, isRefusal: true }
   }
   if (verdict.isFinal) return { status: 'unknown', error, isHopeless: true }
-  const counted = earlier.filter(({ isUncounted }) => isUncounted !== true)
-  return applyPolicy(error, counted, policy, now, verdict.pauseMs)
+  return applyPolicy(error, earlier.filter(isCounted), policy, now, verdict.pauseMs)
+}
+
+/** Whether the policy ends the step if the attempt after `earlier` fails now. */
+export function isLastByPolicy(
+  earlier: readonly PastEnding[],
+  policy: FailurePolicy,
+  now: number,
+): boolean {
+  const { attempt, leftMs } = measureAttempts(earlier.filter(isCounted), policy, now)
+  return policy.whenExhausted !== 'wait' && (attempt >= policy.maxAttempts || leftMs <= 0)
+}
+
+function isCounted({ isUncounted }: StepEnding): boolean {
+  return isUncounted !== true
 }
 
 /**
@@ -70,17 +83,26 @@ export function holdStep(incident: 'mistake' | 'outage', error: string): StepEnd
 }
 
 /** A mistake uses up no attempt, and the duration begins again after it. */
-function applyPolicy(
-  error: string,
+function measureAttempts(
   earlier: readonly PastEnding[],
-  { maxAttempts, retryForMs, whenExhausted, pauseMsAfter }: FailurePolicy,
+  { retryForMs }: FailurePolicy,
   now: number,
-  askedMs: number | undefined,
-): StepEnding {
+) {
   const attempt = earlier.length - earlier.filter(isMistake).length + 1
   const failures = earlier.slice(earlier.findLastIndex(isMistake) + 1)
   const elapsedMs = now - (failures.find(({ at }) => at !== undefined)?.at ?? now)
-  const leftMs = Math.ceil((retryForMs ?? Infinity) - elapsedMs)
+  return { attempt, elapsedMs, leftMs: Math.ceil((retryForMs ?? Infinity) - elapsedMs) }
+}
+
+function applyPolicy(
+  error: string,
+  earlier: readonly PastEnding[],
+  policy: FailurePolicy,
+  now: number,
+  askedMs: number | undefined,
+): StepEnding {
+  const { maxAttempts, retryForMs, whenExhausted, pauseMsAfter } = policy
+  const { attempt, elapsedMs, leftMs } = measureAttempts(earlier, policy, now)
   if (attempt >= maxAttempts || leftMs <= 0 || leftMs < (askedMs ?? 0))
     return whenExhausted === 'wait' ? holdStep('outage', error) : { status: 'unknown', error }
   const retryMs = Math.min(slowDown(askedMs ?? pauseMsAfter(attempt), earlier), leftMs)

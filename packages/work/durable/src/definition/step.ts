@@ -1,17 +1,22 @@
 /** The `Step` object that a step's function receives. */
+import type { HandlerContext } from '@settee/kit/internal'
 import type { Run } from '@settee/scheduler/internal'
 
 /**
  * One attempt of a step or of its compensation. Steps and compensations run at least once, so they
  * may be repeated.
  */
-export interface Step<Uses = undefined> extends Pick<Run, 'log' | 'fencingToken'> {
+export interface Step<Uses = undefined>
+  extends Omit<HandlerContext, 'progress'>, Pick<Run, 'fencingToken'> {
   /** The id of the saga. */
   readonly id: string
   /** The value created by the saga's `using`. */
   readonly uses: Uses
-  /** The number of this attempt, starting at 1. */
-  readonly attempt: number
+  /**
+   * Whether the step fails for good if this attempt fails. It is never true for a compensation, from a
+   * pivot on, or with `whenExhausted: 'wait'`.
+   */
+  readonly isLastAttempt: boolean
   /**
    * Identical in every attempt, and different for the compensation. Pass it to an external
    * service. Settee's own calls, messages, jobs and starts get their keys by themselves.

@@ -16,7 +16,7 @@ import {
 import { isRefusedThroughout, mayHaveSent, transactionMethod } from '../core/call-record.ts'
 import { withOrigin } from '../core/error-origin.ts'
 import type { CallResult, StepEnding } from '../core/step-ending.ts'
-import { withAskedPause } from '../core/step-failure.ts'
+import { isLastByPolicy, withAskedPause } from '../core/step-failure.ts'
 import { decideUnrecorded } from '../core/unrecorded.ts'
 import type { Step } from '../definition/step.ts'
 import { badOption, stepError } from '../errors.ts'
@@ -111,6 +111,12 @@ export class RunningStep implements Step<unknown> {
     return this.undoes === undefined || this.#obey(judgeStart(this.#options.readUndoneStep(false)))
   }
 
+  get isLastAttempt(): boolean {
+    const { earlier, findPolicy, mustSucceed, channel } = this.#options
+    const policy = findPolicy()
+    return policy !== undefined && !mustSucceed() && isLastByPolicy(earlier, policy, channel.now)
+  }
+
   get committedTransactions(): readonly string[] | undefined {
     this.#hasReadCommitted = true
     return this.#committedNames
@@ -121,13 +127,15 @@ export class RunningStep implements Step<unknown> {
   }
 
   get [handlerInfo](): HandlerInfo {
-    const { run, earlier, hasOneAttempt } = this.#options
+    const { run, earlier, findPolicy } = this.#options
     return {
       kind: 'step',
       createdAtMs: run.start.scheduledAt,
       mayRepeat: this.#ending?.status !== 'succeeded',
       isOnlyAttemptOf: (method) =>
-        hasOneAttempt() && this.attempt === earlier.length + 1 && !mayHaveSent(method, earlier),
+        findPolicy()?.maxAttempts === 1 &&
+        this.attempt === earlier.length + 1 &&
+        !mayHaveSent(method, earlier),
       isResumable: this.#hasReported || this.progress !== undefined,
       log: this.#effectLog,
     }

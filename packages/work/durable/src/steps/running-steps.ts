@@ -1,4 +1,5 @@
 /** Calls the steps and compensations of one attempt, and ends each of them exactly once. */
+import type { HandlerWrappers } from '@settee/boot/internal'
 import type { Clock, Tracer } from '@settee/kit/internal'
 import type { Attempt } from '@settee/scheduler/internal/durable'
 import type { CallResult } from '../core/step-ending.ts'
@@ -13,6 +14,13 @@ export interface StepEnvironment {
   readonly tracer: Tracer
   /** Those of the application. */
   readonly stepDefaults?: StepDefaults
+  readonly wrappers?: HandlerWrappers
+}
+
+/** The saga or workflow, as the wrappers of handlers see it. */
+export interface StepOwner {
+  readonly name: string
+  readonly readInput: () => unknown
 }
 
 /** What an engine says about the call of a step or compensation. */
@@ -31,14 +39,23 @@ export interface StepErrors {
 export class RunningSteps implements Calls {
   /** When the progress that the steps have reported is to be saved, by the monotonic clock. */
   saveAtMs: number | undefined
+  /** The error with which a shutdown has ended the steps. It uses none of their attempts. */
+  shutdownReason: Error | undefined
   readonly #environment: StepEnvironment
   readonly #attempt: Attempt
   readonly #errors: StepErrors
+  readonly #owner: StepOwner
   readonly #running = new Map<RunningStep, StepCall>()
   /** The functions that reject the notes that are not durable yet, each with its step. */
   readonly #pendingNotes = new Map<(error: unknown) => void, RunningStep>()
 
-  constructor(environment: StepEnvironment, attempt: Attempt, errors: StepErrors) {
+  constructor(
+    environment: StepEnvironment,
+    attempt: Attempt,
+    errors: StepErrors,
+    owner: StepOwner,
+  ) {
+    this.#owner = owner
     this.#environment = environment
     this.#attempt = attempt
     this.#errors = errors
@@ -58,10 +75,28 @@ export class RunningSteps implements Calls {
     const notes: StepNotes = { ...call.notes, add: (note) => this.#addNote(step, call, note) }
     const step = new RunningStep({ ...call, id: run.start.key, uses, clock, run, notes, scope })
     this.#running.set(step, call)
-    void runAttempt(step, tracer, call, () => call.call(step)).then((result) =>
+    if (this.shutdownReason !== undefined) {
+      this.fail(step, this.shutdownReason)
+      return step
+    }
+    run.handOver = this.#handOver
+    void runAttempt(step, tracer, call, () => this.#invoke(step, call)).then((result) =>
       this.#end(step, result),
     )
     return step
+  }
+
+  #invoke(step: RunningStep, call: StepCall): unknown {
+    const { wrappers } = this.#environment
+    if (wrappers?.isEmpty !== false) return call.call(step)
+    const { id, attempt, isLastAttempt } = step
+    const [name, payload] = [`${this.#owner.name}/${call.spanName}`, this.#owner.readInput()]
+    // The attempt may have timed out while a wrapper was waiting.
+    const work = (): unknown => {
+      if (!this.#running.has(step)) throw this.#endedError(call)
+      return call.call(step)
+    }
+    return wrappers.run({ kind: 'step', name, id, attempt, isLastAttempt, payload }, work)
   }
 
   readonly endTimedOut = (): void => {
@@ -78,8 +113,9 @@ export class RunningSteps implements Calls {
     step.abort(error)
   }
 
-  /** Ends all attempts. A listener of their signals can still report progress. */
-  interrupt(error: Error): void {
+  /** Ends all attempts, so that their outcomes are stored. A listener of their signals can still report progress. */
+  readonly #handOver = (error: Error): void => {
+    this.shutdownReason = error
     for (const step of this.#running.keys()) {
       step.abort(error)
       this.#end(step, { error })
@@ -89,6 +125,7 @@ export class RunningSteps implements Calls {
   abandon(reason: unknown): void {
     const steps = [...this.#running.keys()]
     this.#running.clear()
+    this.#attempt.handOver = undefined
     for (const step of steps) step.abort(reason)
     for (const reject of this.#pendingNotes.keys()) reject(reason)
   }

@@ -2,6 +2,7 @@
 import type { Clock } from '@settee/kit/internal'
 import type { Attempt } from '@settee/scheduler/internal/durable'
 import type { StepEnding } from '../core/step-ending.ts'
+import type { FailurePolicy } from '../core/step-failure.ts'
 import type { Release, UndoneStep } from '../core/unrecorded.ts'
 import type { AttributeWriter } from '../runner/attribute-writer.ts'
 
@@ -47,8 +48,12 @@ export interface StepAttempt {
    */
   readonly readUndoneStep: (hasCommitted: boolean) => UndoneStep
   readonly release: Release | undefined
-  /** Whether the retry policy allows only one attempt. */
-  readonly hasOneAttempt: () => boolean
+  /** Returns undefined for a compensation, and for a state machine's task. */
+  readonly findPolicy: () => FailurePolicy | undefined
+  /** Whether a pivot may have taken effect, so that the step is retried beyond its policy. */
+  readonly mustSucceed: () => boolean
+  /** Its `now` is the time of the control plane. */
+  readonly channel: { readonly now: number }
   /** Tells the operator what to do if the barrier of a compensation has no record of its step. */
   readonly describeUnrecorded: () => string
   readonly notes: StepNotes

@@ -11,6 +11,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['mq', 'rocketmq'], {
   'removed-tag-is-dropped': ['server/tag-rollouts', 'rollout.narrowAt = subscription.topic.end', 'rollout.narrowAt = 0', { knownSeeds: [18] }],
   'suspects-come-together': ['server/dispatcher', 'this.#isolator.setAside(subscription, task)', 'false'],
   'dead-letter-is-passed': ['server/group-rules', 'store.readFormatVersion() < 6', 'true'],
+  'final-failure-is-not-marked': ['core/apply', 'markFailure(state, subscription, task.offset)', 'void markFailure', { knownSeeds: [1] }],
   'redrive-comes-last': ['core/apply', "how === 'revived' && leases.holdsKeys", 'false'],
   'lingering-ack-is-answered': ['server/broker', 'await this.store.durable(mayLinger)', 'if (!mayLinger) await this.store.durable()'],
   'recalled-id-stays-taken': ['server/duplicates', 'recent.find(endOf(name)) !== 0', 'true'],

@@ -7,6 +7,7 @@
  *            ─► billing    receives some tags ─ dead letters ─► %DLQ%billing ─► repair
  *     mails  ─► post       shares the log with them
  *     payments ─► ledger   is deployed in a new version: see deployment.ts
+ *     refunds ─► accounts  has `onFailure`, and rejects newer bodies: see refunds.ts
  *     trades ─► journal, clearing   pull over the remoting protocol: see remoting/trading.ts
  */
 import type { SeedResult } from '@settee/sim/seeded-world'
@@ -20,6 +21,7 @@ import { GroupModel } from './group-model.ts'
 import { Machine } from './machine.ts'
 import { endDead, move } from './operator.ts'
 import { Producer } from './producer.ts'
+import { Refunds } from './refunds.ts'
 import { Trading } from './remoting/trading.ts'
 import { TopicModel } from './topic-model.ts'
 import { World } from './world.ts'
@@ -87,7 +89,9 @@ class Scenario {
     world.spawn(this.#revive())
     const producers = [orders, orders, mails].map((topic) => new Producer(world, machine, topic))
     const deployment = world.strikes('deployments', 1) ? new Deployment(world, machine) : undefined
+    const refunds = world.hasRefunds ? new Refunds(world, machine) : undefined
     await Promise.all([
+      refunds?.run(),
       this.#trading?.run(),
       deployment?.run(),
       this.#runOperator(),
@@ -98,6 +102,7 @@ class Scenario {
     machine.crash()
     this.#checkModels(await this.#reach('everything stays drained', isDrained))
     deployment?.checkEnd()
+    refunds?.checkEnd()
     machine.jumpClock(2 * 3_600_000)
     await this.#reach('disk space is freed', ({ retention, state }) => {
       const hasBacklog = state.topics

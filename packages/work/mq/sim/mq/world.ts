@@ -26,6 +26,8 @@ const stormMs = 12_000
 export class World extends SeededWorld<(typeof faults)[number]> {
   /** True in every fourth seed, because these runs take longer. */
   readonly hasRemotingConsumers: boolean
+  /** Whether a group has `onFailure` and processes that reject some bodies. */
+  readonly hasRefunds: boolean
   /** The number of queues of their topic at the start, and after each growth. */
   readonly queueCounts: readonly number[]
   /** Whether their first retries take long, and they do not pull meanwhile. */
@@ -34,6 +36,7 @@ export class World extends SeededWorld<(typeof faults)[number]> {
   constructor(seed: number) {
     super(seed, 'mq', faults, stormMs)
     this.hasRemotingConsumers = seed % 4 === 0
+    this.hasRefunds = seed % 4 === 1
     this.queueCounts = queueCountPlans[seed % 7] ?? [8]
     this.hasLongJobs = seed % 3 === 2
   }

@@ -6,6 +6,7 @@ import { badOption, mqError } from '../errors.ts'
 import { mqMessages } from '../message-catalog.ts'
 import { nameTopic } from '../protocol/topic-name.ts'
 import type { Broker } from '../server/broker.ts'
+import { awaitsNewCode } from '../server/unknown-bodies.ts'
 import { checkCount } from './check-count.ts'
 import { offsetOf, readAt } from './messages.ts'
 
@@ -38,10 +39,17 @@ export function deadLetterHandlers(broker: Broker): Handlers {
       describe({ message: `redrove ${letters} to group "${request.group}"`, before })
       return { count }
     },
-    async discard({ all, ...request }, { describe }) {
-      if (all === (request.offsets !== undefined))
-        throw badOption('specify the dead letters to discard with either --offsets or --all')
-      const { count, letters, before } = await end(broker, 'discarded', request)
+    async discard({ all, rejected, ...request }, { describe }) {
+      if ([all, rejected, request.offsets !== undefined].filter(Boolean).length !== 1)
+        throw badOption(
+          'specify the dead letters to discard with either --offsets or --all, or use --rejected',
+        )
+      const subscription = broker.subscriptionOf(request.topic, request.group)
+      const offsets = rejected
+        ? broker.listUnknownBodies(subscription).map(({ offset }) => offset)
+        : request.offsets
+      const selection = { ...request, ...(offsets && { offsets }) }
+      const { count, letters, before } = await end(broker, 'discarded', selection)
       describe({ message: `discarded ${letters} for group "${request.group}"`, before })
       return { count }
     },
@@ -53,13 +61,19 @@ async function end(
   how: 'revived' | 'discarded',
   { topic, group, offsets, diedBy, maxCount }: Selection,
 ): Promise<{ count: number; letters: string; before: string }> {
-  const { dead } = broker.subscriptionOf(topic, group).leases
+  const subscription = broker.subscriptionOf(topic, group)
+  const { dead, open } = subscription.leases
+  const isWaiting = (offset: number) => how === 'discarded' && awaitsNewCode(open.get(offset))
   const selected = [...new Set(offsets ?? dead.keys())]
-    .filter((offset) => dead.has(offset) && dead.get(offset)!.dueMs <= (diedBy ?? Infinity))
+    .filter(
+      (offset) =>
+        isWaiting(offset) || (dead.has(offset) && dead.get(offset)!.dueMs <= (diedBy ?? Infinity)),
+    )
     .toSorted((one, other) => one - other)
   if (selected.length === 0 && (offsets ?? diedBy) !== undefined)
     throw mqError('SETTEE_MQ_REFUSED', mqMessages.format('mq.noLongerDead'))
   checkCount(selected.length, maxCount)
+  broker.admin.giveUp(subscription, selected.filter(isWaiting))
   const count = await broker.admin.endDead(topic, group, how, selected)
   const named = selected.slice(0, maxLoggedOffsets).map((offset) => `@${offset}`)
   return {

@@ -154,9 +154,9 @@ function messageHandlers(broker: Broker): Pick<Handlers, 'messages' | 'message' 
   const { store } = broker
   const search = new Search(store)
   return {
-    timeline: (key) => timelineOf(store, search, key),
+    timeline: (key) => timelineOf(broker, search, key),
     message: async ({ topic, id, bodyBytes, skip }) =>
-      detailOf(store, await search.one(broker.topicOf(topic), id, bodyBytes), skip),
+      detailOf(broker, await search.one(broker.topicOf(topic), id, bodyBytes), skip),
     async messages({ from, ...request }) {
       const topic = broker.topicOf(request.topic)
       const offset = from === undefined ? undefined : await offsetOf(store, topic, from)

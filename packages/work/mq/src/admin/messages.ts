@@ -12,8 +12,10 @@ import { entryAt, queueAt, type Page } from '../core/topic-index.ts'
 import { badOption } from '../errors.ts'
 import { compressionOf, decompress } from '../protocol/compression.ts'
 import { blankEnvelope, maxBodyBytes, type Envelope } from '../protocol/message.ts'
+import type { Broker } from '../server/broker.ts'
 import type { Store } from '../server/store.ts'
 import { offsetAtTime } from '../server/topic-reader.ts'
+import { awaitsNewCode } from '../server/unknown-bodies.ts'
 
 /** The location of a message. */
 export type MessageLocation = Pick<MessageView, 'topic' | 'state' | 'offset' | 'at'>
@@ -199,10 +201,11 @@ function formatBody(
 }
 
 export async function detailOf(
-  store: Store,
+  broker: Pick<Broker, 'store' | 'findNotes'>,
   message: MessageView,
   skip = 0,
 ): Promise<MessageDetail> {
+  const { store } = broker
   const subscriptions = [...(store.state.topics.get(message.topic)?.subscriptions.values() ?? [])]
   const groups: GroupDelivery[] = []
   const shown = message.offset === null ? [] : subscriptions.slice(skip, skip + maxGroups)
@@ -210,7 +213,15 @@ export async function detailOf(
     // Yield to the event loop, because the lookup for each group scans the whole history.
     await nextTurn()
     const finishedEnd = await findFinishedEnd(store, subscription, message.offset!)
-    groups.push(deliveryOf(store, subscription, message, finishedEnd))
+    const task = subscription.taskAt(message.offset!)
+    const notes = task && broker.findNotes(subscription, task.offset)
+    const hasProgress = notes !== undefined && notes.total > 0 && notes.attempt === task!.attempt
+    groups.push({
+      ...deliveryOf(store, subscription, message, finishedEnd),
+      ...(awaitsNewCode(task) && { awaitsNewCode: true }),
+      ...(hasProgress && { progress: { done: notes.done, total: notes.total } }),
+      ...(notes && { lines: [...notes.lines] }),
+    })
   }
   return { ...message, groupCount: subscriptions.length, groups }
 }

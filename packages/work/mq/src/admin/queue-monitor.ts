@@ -5,7 +5,6 @@
 import type { Incident } from '@settee/boot/internal'
 import { oneLine, several, type Task } from '@settee/kit/internal'
 import type { GroupView } from '../api.ts'
-import { isMistakeReason } from '../core/mistakes.ts'
 import { rpcTarget, type Policy, type Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
 import { entryAt } from '../core/topic-index.ts'
@@ -235,7 +234,7 @@ export class QueueMonitor {
     const { group, leases } = subscription
     const topic = subscription.topic.name
     yield* this.#deadLetterIncidents(subscription)
-    yield* this.#mistakeIncidents(subscription)
+    yield* this.#unknownBodyIncidents(subscription)
     if (this.#isJammed(subscription)) {
       const message =
         `group "${group}" receives no new messages of topic "${topic}", because ${leases.size} messages have failed ` +
@@ -289,19 +288,15 @@ export class QueueMonitor {
     yield this.#incident('held', { topic, group, count: leases.heldCount }, heldMessage)
   }
 
-  /** Other failures may pass, and raise an incident only after the last attempt. */
-  *#mistakeIncidents({
-    topic: { name: topic },
-    group,
-    leases,
-  }: Subscription): Generator<QueueIncident> {
-    const task = leases.open.values().find(({ reason }) => isMistakeReason(reason))
-    if (task === undefined) return
-    const [offset, reason] = [task.offset, oneLine(task.reason)]
+  *#unknownBodyIncidents(subscription: Subscription): Generator<QueueIncident> {
+    const [first, ...others] = this.#broker.listUnknownBodies(subscription)
+    if (first === undefined) return
+    const [topic, { group }] = [subscription.topic.name, subscription]
+    const [count, offset, reason] = [others.length + 1, first.offset, oneLine(first.reason)]
     const message =
-      `the handler of group "${group}" has a mistake, so message @${offset} of topic "${topic}" waits (${reason}); ` +
-      'deploy a corrected handler, and the queue retries automatically'
-    yield this.#incident('mistake', { topic, group, offset, reason }, message)
+      `no running consumer of group "${group}" understands ${several(count, 'message')} of topic "${topic}", such as @${offset} (${reason}); ` +
+      `deploy a consumer whose schema accepts such bodies, or run \`${suggestCommand('discard', topic, group)} --rejected\``
+    yield this.#incident('unknownBody', { topic, group, count, offset, reason }, message)
   }
 
   /** Reports messages that wait for a consumer, or for the end of a pause. */

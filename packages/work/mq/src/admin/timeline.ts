@@ -4,6 +4,7 @@ import { several } from '@settee/kit/internal'
 import { mqMessages } from '../message-catalog.ts'
 import type { GroupDelivery, MessageDetail } from '../api.ts'
 import { toStoredTopic, toWrittenTopic } from '../protocol/topic-name.ts'
+import type { Broker } from '../server/broker.ts'
 import type { Store } from '../server/store.ts'
 import { detailOf } from './messages.ts'
 import type { Search } from './search.ts'
@@ -34,17 +35,18 @@ const eventMessages: Readonly<Record<string, (group: string) => string>> = {
 }
 
 export async function timelineOf(
-  store: Store,
+  broker: Broker,
   search: Search,
   key: string,
 ): Promise<TimelineEvent[]> {
+  const { store } = broker
   const { messages, unseenCount } = await search.find(key)
   const now = store.clock.now()
   const events = [...eventsForName(store, key, now).take(maxEvents)]
   let count = unseenCount
   for (const message of messages) {
     if (events.length >= maxEvents) count++
-    else events.unshift(...eventsForMessage(await detailOf(store, message), now))
+    else events.unshift(...eventsForMessage(await detailOf(broker, message), now))
   }
   if (count === 0) return events
   const text = `${several(count, 'more message')} may match, but not all were searched or listed`

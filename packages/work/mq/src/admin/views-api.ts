@@ -164,6 +164,12 @@ export const GroupDelivery = v.object({
   /** The last 100 steps. `note` is the consumer, or the reason of a failure. */
   steps: v.array(v.object({ at: number, kind: string, note: string })),
   mayLackSteps: boolean,
+  /** Present if the message is `retrying` because a consumer's schema has rejected it. */
+  awaitsNewCode: v.optional(boolean),
+  /** What the current or last attempt has reported with `message.progress`. */
+  progress: v.optional(v.object({ done: number, total: number })),
+  /** The last 200 lines of `message.log`, while the message is unfinished or a dead letter. */
+  lines: v.optional(v.array(v.object({ at: number, text: forOperators(string) }))),
 })
 export type GroupDelivery = ShownBy<typeof GroupDelivery>
 

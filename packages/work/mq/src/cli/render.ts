@@ -176,8 +176,11 @@ function renderDelivery({
   leftMs,
   steps,
   mayLackSteps,
+  awaitsNewCode,
+  progress,
+  lines = [],
 }: GroupDelivery): string {
-  const wait = status === 'retrying' ? ` in ${formatAge(leftMs)}` : ''
+  const wait = status === 'retrying' && !awaitsNewCode ? ` in ${formatAge(leftMs)}` : ''
   const kindWidth = Math.max(0, ...steps.map(({ kind }) => labelOf(kind).length))
   return [
     `${group}: ${labelOf(status)}${wait}${reason && ` (${printableLine(reason)})`}`,
@@ -185,6 +188,9 @@ function renderDelivery({
     ...steps.map((one) =>
       `  ${formatInstant(one.at)}  ${labelOf(one.kind).padEnd(kindWidth)}  ${printableLine(one.note)}`.trimEnd(),
     ),
+    ...(progress ? [`  progress: ${progress.done} of ${progress.total}`] : []),
+    ...(lines.length > 0 ? ['  log:'] : []),
+    ...lines.map(({ at, text }) => `    ${formatInstant(at)}  ${printableLine(text)}`),
   ].join('\n')
 }
 

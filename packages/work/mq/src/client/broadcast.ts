@@ -114,7 +114,14 @@ class BroadcastSource {
       leases.lease(task, leaseTerms)
       const { offset, at: storedAt, attempt } = task
       const message = this.#messages.get(offset)!
-      deliveries.push({ message, offset, storedAt, attempt, receipt: '' })
+      deliveries.push({
+        message,
+        offset,
+        storedAt,
+        attempt,
+        receipt: '',
+        maxAttempts: this.#maxAttempts,
+      })
     }
     return deliveries
   }

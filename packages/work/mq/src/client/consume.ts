@@ -1,5 +1,10 @@
 /** `consume`: the module that adds a message consumer to an application. */
-import { applicationContext, defineModule, isFromContext } from '@settee/boot/internal'
+import {
+  applicationContext,
+  defineModule,
+  handlerWrappersOf,
+  isFromContext,
+} from '@settee/boot/internal'
 import type { AppContext, FromContext, Module } from '@settee/boot/internal'
 import {
   backoffOption,
@@ -14,12 +19,12 @@ import { badOption } from '../errors.ts'
 import { defaultBackoff, defaultOwnTerms, maxLeaseOrDelayMs } from '../protocol/engine.ts'
 import { maxReceiveCount, onDeadLetterValues, type OwnTerms } from '../protocol/engine.ts'
 import { checkText, isValid } from '../protocol/message.ts'
-import type { Consumer, Handler, Plan, Source } from './consumer.ts'
+import type { Consumer, FailureHandler, Handler, Plan, Source } from './consumer.ts'
 import { linkOf, queueSettings, settings } from './link.ts'
 import { checkTopic, type Topic } from './topic.ts'
 
 /** Options of {@link consume}. */
-export interface ConsumeOptions {
+export interface ConsumeOptions<Body = unknown> {
   /**
    * The consumer group. Every group receives every message, and within a group each message goes to
    * one consumer. Default: the application's name. Such a group waits with an incident if the
@@ -70,6 +75,11 @@ export interface ConsumeOptions {
    * With `broadcast`, it is where each instance starts, and the default is `now`.
    */
   readonly from?: 'oldest' | 'now'
+  /**
+   * Runs at least once for each message that has failed for good, even by a crash or a timeout. The
+   * dead letter stays. Use `fromContext(...)` to create the function when the application starts.
+   */
+  readonly onFailure?: FailureHandler<Body> | FromContext<FailureHandler<Body>>
 }
 
 const optionNames: OptionNames<ConsumeOptions> = {
@@ -83,6 +93,7 @@ const optionNames: OptionNames<ConsumeOptions> = {
   backoff: true,
   timeoutMs: true,
   from: true,
+  onFailure: true,
 }
 
 const numberRules = {
@@ -97,8 +108,8 @@ const subscriptionsKey = Symbol('subscriptions')
  * Consumes a topic from the time the application has fully started until it stops. Each message is
  * handled at least once; with a barrier of `settee/tx`, its database work takes effect exactly
  * once. If the handler throws, the message is retried, and becomes a dead letter after the last
- * attempt. A message whose body does not match the topic's format or schema becomes a dead letter
- * immediately.
+ * attempt, or at once after `refuse` or an error that is declared as final. A message whose body the
+ * topic's schema rejects waits for a consumer that accepts it.
  *
  * ```ts
  * createApp({ name: 'mail' }).use(consume(orders, (order) => mail(order.user)))
@@ -112,10 +123,13 @@ const subscriptionsKey = Symbol('subscriptions')
 export function consume<Body>(
   topic: Topic<Body>,
   handler: Handler<Body> | FromContext<Handler<Body>>,
-  options: ConsumeOptions = {},
+  options: ConsumeOptions<NoInfer<Body>> = {},
 ): Module {
   const topicName = checkTopic(topic)
   const plan = planOf(options)
+  const { onFailure } = options
+  if (onFailure !== undefined && typeof onFailure !== 'function' && !isFromContext(onFailure))
+    throw badOption('onFailure must be a function, or the result of fromContext()')
   if (typeof handler !== 'function' && !isFromContext(handler))
     throw badOption('the handler must be a function, or the result of fromContext()')
   return defineModule({
@@ -127,8 +141,11 @@ export function consume<Body>(
       checkGroup(ctx, group)
       if (options.broadcast !== true) claimSubscription(ctx, topicName, group)
       const queueConnection = linkOf(ctx)
-      const handle =
-        typeof handler === 'function' ? handler : handler.create(applicationContext(ctx))
+      const handle = resolve(ctx, handler)
+      const hooks = {
+        wrappers: handlerWrappersOf(ctx),
+        onFailure: onFailure && refuseFactory(resolve(ctx, onFailure)),
+      }
       let createConsumer: () => Consumer<Body>
       let consumer: Consumer<Body>
       let stopped: Promise<void> | undefined
@@ -155,7 +172,8 @@ export function consume<Body>(
             const engine = await openBroadcast(ctx, queueConnection.engine, topicName, groupPlan)
             source = { ...source, engine, instance: `@${queueConnection.client.slice(-8)}` }
           }
-          createConsumer = () => new Loaded(ctx, source, topic, groupPlan, refuseFactory(handle))
+          createConsumer = () =>
+            new Loaded(ctx, source, topic, { ...groupPlan, hooks }, refuseFactory(handle))
           consumer = createConsumer()
         },
         open: async () => consumer.start(),
@@ -166,7 +184,9 @@ export function consume<Body>(
 }
 
 /** @throws SETTEE_MQ_BAD_OPTION. */
-export function planOf(options: ConsumeOptions): Omit<Plan, 'group'> & { readonly own: OwnTerms } {
+export function planOf(
+  options: ConsumeOptions<never>,
+): Omit<Plan, 'group'> & { readonly own: OwnTerms } {
   checkOptionNames('consume()', options, optionNames, badOption)
   const { tags = [], filter, broadcast = false, from = broadcast ? 'now' : 'oldest' } = options
   if (typeof broadcast !== 'boolean') throw badOption('broadcast must be true or false')
@@ -194,8 +214,15 @@ export function planOf(options: ConsumeOptions): Omit<Plan, 'group'> & { readonl
     ...(filter !== undefined && { filter }),
     backoff,
     startsAtEnd: from === 'now',
-    own: { ...defaultOwnTerms, onDeadLetter },
+    own: { ...defaultOwnTerms, onDeadLetter, hasOnFailure: options.onFailure !== undefined },
   }
+}
+
+function resolve<Handle extends Function>(
+  ctx: AppContext,
+  given: Handle | FromContext<Handle>,
+): Handle {
+  return typeof given === 'function' ? given : given.create(applicationContext(ctx))
 }
 
 /** Returns 0 for a bound function, which does not show its source. */
@@ -235,9 +262,9 @@ function claimSubscription(ctx: AppContext, topic: string, group: string): void 
  * Rejects a handler that returns a function. If `(ctx) => handler` were passed without
  * `fromContext`, every message would otherwise be acknowledged without being handled.
  */
-function refuseFactory<Body>(handle: Handler<Body>): Handler<Body> {
-  return (body, message) => {
-    const result = handle(body, message)
+function refuseFactory<Args extends unknown[]>(handle: (...args: Args) => unknown): typeof handle {
+  return (...args) => {
+    const result = handle(...args)
     if (typeof result !== 'function') return result
     throw badOption(
       'the handler returned a function; to receive the context, use fromContext((ctx) => handler)',

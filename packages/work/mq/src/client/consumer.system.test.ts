@@ -109,11 +109,10 @@ test('an idle consumer stops without waiting for a timer, even if the queue is u
   await apps[1]!.stop()
 })
 
-test('an invalid body is rejected or becomes a dead letter immediately, which its key may pass', async (t) => {
+test('an invalid body is not sent, and an unreadable one becomes a dead letter at once, which its key may pass', async (t) => {
   const { send, start, until, broker } = await startQueueFixture(t)
   const strict = topic('orders', { schema: v.object({ cents: v.bigint() }) })
   await assert.rejects(send(strict, { cents: 1 as never }), { code: 'SETTEE_MQ_BAD_BODY' })
-  await send(orders, { cents: 'many' }, { orderKey: 'ada' })
   await send(topic('orders', { format: 'bytes' }), Buffer.of(34, 0xff, 34), { orderKey: 'ada' })
   await send(strict, { cents: 5n }, { orderKey: 'ada' })
   const seen: unknown[] = []
@@ -123,9 +122,8 @@ test('an invalid body is rejected or becomes a dead letter immediately, which it
   )
   await until(() => seen.length > 0)
   assert.deepEqual(seen, [{ cents: 5n }])
-  const [unfit, unreadable] = broker.subscriptionOf('orders', 'mail').leases.dead.values()
-  assert.match(`${unfit!.attempt} ${unfit!.reason}`, /^1 .*body\.cents/)
-  assert.match(unreadable!.reason, /cannot be read as json/)
+  const [unreadable] = broker.subscriptionOf('orders', 'mail').leases.dead.values()
+  assert.match(`${unreadable!.attempt} ${unreadable!.reason}`, /^1 .*cannot be read as json/)
 })
 
 test("a dead letter has the root cause, and none of a statement's values", async (t) => {

@@ -9,17 +9,17 @@
  * A handler cannot be killed. A message with an order key therefore stays leased until its handler
  * has ended, however late, and no other message with that key starts before then.
  */
-import type { AppContext } from '@settee/boot/internal'
+import type { AppContext, HandlerWrappers } from '@settee/boot/internal'
 import {
   backoffMs,
   HandlerQueue,
   isSetteeError,
+  judgeFailure,
   messageOf,
-  runRequest,
-  sleep,
 } from '@settee/kit/internal'
+import { runRequest, sleep } from '@settee/kit/internal'
 import type { BackoffOptions, Timer } from '@settee/kit/internal'
-import { describeFailure } from '../core/mistakes.ts'
+import { lossReason } from '../core/suspects.ts'
 import { mqError } from '../errors.ts'
 import { metrics } from '../metrics.ts'
 import { ack, overdueReason, release } from '../protocol/engine.ts'
@@ -28,7 +28,9 @@ import type { Envelope } from '../protocol/message.ts'
 import { toStoredTopic } from '../protocol/topic-name.ts'
 import { contextOf } from './spans.ts'
 import { decodeBody } from './decode-body.ts'
-import { HandledMessage, type Attempt, type Message } from './handled-message.ts'
+import { HandledMessage, type Attempt, type Message, type Reception } from './handled-message.ts'
+import { callsOnFailure, decideOutcome, lastAttemptOf } from './outcomes.ts'
+import type { RetryRules, Stage } from './outcomes.ts'
 import { checkBody, type Topic } from './topic.ts'
 
 /**
@@ -36,17 +38,13 @@ import { checkBody, type Topic } from './topic.ts'
  */
 export type Handler<Body> = (body: Body, message: Message) => unknown
 
-/**
- * Thrown by a handler that chooses the outcome: `dead` makes the message a dead letter at once, and
- * `release` returns it to the queue without counting the attempt.
- */
-export class OutcomeError extends Error {
-  readonly kind: 'dead' | 'release'
+/** The option `onFailure` of `consume`. The message of `error` is the dead letter's reason. */
+export type FailureHandler<Body> = (body: Body, message: Message, error: Error) => unknown
 
-  constructor(kind: 'dead' | 'release', reason: string) {
-    super(reason)
-    this.kind = kind
-  }
+/** What only the consumers of `consume` have. */
+export interface Hooks<Body> {
+  readonly wrappers?: HandlerWrappers
+  readonly onFailure?: FailureHandler<Body> | undefined
 }
 
 export interface Plan extends Pick<
@@ -60,7 +58,10 @@ export interface Plan extends Pick<
 
 /** The queue from which a consumer receives. */
 export interface Source {
-  readonly engine: Pick<Engine, 'receive' | 'settle' | 'flush' | 'renewEveryMs' | 'lacksIsolation'>
+  readonly engine: Pick<
+    Engine,
+    'receive' | 'settle' | 'note' | 'flush' | 'renewEveryMs' | 'lacksIsolation'
+  >
   readonly system: string
   /** Set for a broadcast consumer, whose idempotency keys must differ from other instances'. */
   readonly instance?: string
@@ -122,6 +123,9 @@ export class Consumer<Body> {
   readonly #source: Source
   readonly #topic: Topic<Body>
   readonly #plan: Plan
+  readonly #hooks: Hooks<Body>
+  readonly #rules: RetryRules
+  readonly #reception: Reception
   readonly #handle: (body: Body, job: Job) => unknown
   readonly #handleSeconds
   readonly #jobs = new Set<Job>()
@@ -137,16 +141,22 @@ export class Consumer<Body> {
   #serialRedeliveryEndMs = 0
   #loop: Promise<void> = Promise.resolve()
   #lastReceiveProblem: string | undefined
+  #lastUnknownBody: string | undefined
 
   constructor(
     ctx: ConsumerContext,
     source: Source,
     topic: Topic<Body>,
-    plan: Plan,
+    plan: Plan & { readonly hooks?: Hooks<Body> },
     handler: Handler<Body>,
   ) {
     const { clock, random, log, tracer, guard, meter } = ctx
-    const { group } = plan
+    const { group, maxAttempts, backoff, hooks = {} } = plan
+    const { instance = '' } = source
+    const hasOnFailure = hooks.onFailure !== undefined
+    this.#hooks = hooks
+    this.#rules = { maxAttempts, backoff, random, isBroadcast: instance !== '', hasOnFailure }
+    this.#reception = { topic: topic.name, group, instance, clock, log }
     this.#ctx = { clock, random, log, tracer, guard, meter }
     this.#source = source
     this.#topic = topic
@@ -155,7 +165,7 @@ export class Consumer<Body> {
     this.#handle = guard.around(`mq:${topic.name}/${group}`, 'inbound', (body: Body, job: Job) => {
       job.controller?.signal.throwIfAborted()
       job.hasBegun = true
-      return handler(body, new HandledMessage(job, topic.name, group, source.instance ?? ''))
+      return this.#invoke(handler, body, job)
     })
     const labels = { topic: toStoredTopic(topic.name), group }
     const secondsOf = (outcome: string) =>
@@ -235,9 +245,14 @@ export class Consumer<Body> {
     const nowMs = clock.monotonic()
     const isSerial = nowMs < this.#serialRedeliveryEndMs
     const redeliveries: Delivery[] = []
-    for (const delivery of deliveries) {
+    for (let delivery of deliveries) {
       const { orderKey } = delivery.message
-      if (!isSerial || orderKey !== '' || delivery.attempt === 1)
+      const rules = this.#rules
+      if (callsOnFailure(delivery, rules) && delivery.attempt > lastAttemptOf(delivery, rules))
+        delivery = { ...delivery, failure: lossReason('its last attempt has not ended') }
+      // The next message of the key may be running beside the `onFailure` of a dead letter.
+      if (delivery.failure !== undefined) this.#accept(delivery, '', nowMs)
+      else if (!isSerial || orderKey !== '' || delivery.attempt === 1)
         this.#accept(delivery, orderKey, nowMs)
       else redeliveries.splice(random.below(redeliveries.length + 1), 0, delivery)
     }
@@ -255,13 +270,14 @@ export class Consumer<Body> {
       hasBegun: false,
       hasSucceeded: false,
       controller: undefined,
+      notes: undefined,
       lane,
       next: undefined,
       pendingOutcome: undefined,
     }
     this.#jobs.add(job)
     if (this.#stopping.signal.aborted) return void this.#end(job, release)
-    if (this.#watchTimer === undefined) this.#armWatch(nowMs)
+    if (this.#watchTimer === undefined) this.#armWatch(this.#ctx.clock.monotonic())
     const previousJob = lane === '' ? undefined : this.#lastInLane.get(lane)
     if (lane !== '') this.#lastInLane.set(lane, job)
     if (previousJob === undefined) this.#handlers.add(job)
@@ -284,32 +300,69 @@ export class Consumer<Body> {
     const { message } = job.delivery
     let outcome = ack
     let error: unknown
+    let stage: Stage = 'decoding'
     try {
       const { decode } = this.#source
       const body = (decode === undefined ? decodeBody(topic, message) : decode(message)) as Body
-      await this.#handle(topic.schema === undefined ? body : await checkBody(topic, body), job)
+      stage = 'validating'
+      const checked = topic.schema === undefined ? body : await checkBody(topic, body)
+      stage = 'handling'
+      await this.#handle(checked, job)
       job.hasSucceeded = job.controller?.signal.aborted !== true
     } catch (thrown) {
       error = thrown ?? 'the handler failed without an error value'
       const isRefused = !job.hasBegun && isSetteeError(error, 'SETTEE_GUARD_REFUSED')
       if (isRefused) await sleep(refusedPauseMs, this.#ctx.clock)
-      outcome = isRefused ? release : this.#failureOf(job, error)
+      const isBadBody = stage !== 'handling' && isSetteeError(error, 'SETTEE_MQ_BAD_BODY')
+      outcome = isRefused
+        ? release
+        : decideOutcome(job.delivery, this.#rules, error, isBadBody ? stage : undefined)
+      if (isBadBody && outcome.kind === 'release') this.#warnOfUnknownBody(job, outcome)
     }
     void this.#end(job, job.pendingOutcome?.outcome ?? outcome, job.pendingOutcome?.reason ?? error)
     if (job.lane !== redeliveryLane) this.#leaveLane(job)
   }
 
-  #failureOf({ delivery: { attempt }, hasBegun }: Job, error: unknown): Outcome {
-    const { maxAttempts, backoff } = this.#plan
-    const chosenKind = error instanceof OutcomeError ? error.kind : undefined
-    if (chosenKind === 'release') return release
-    const isPermanent =
-      chosenKind === 'dead' || (!hasBegun && isSetteeError(error, 'SETTEE_MQ_BAD_BODY'))
-    return {
-      kind: isPermanent || (maxAttempts > 0 && attempt >= maxAttempts) ? 'dead' : 'retry',
-      afterMs: Math.ceil(backoffMs(attempt, backoff, this.#ctx.random)),
-      reason: describeFailure(error),
-    }
+  #invoke(handler: Handler<Body>, body: Body, job: Job): unknown {
+    const { wrappers, onFailure } = this.#hooks
+    const { attempt, failure } = job.delivery
+    const isLastAttempt =
+      failure !== undefined || attempt >= lastAttemptOf(job.delivery, this.#rules)
+    const message = new HandledMessage(job, this.#reception, isLastAttempt)
+    if (failure === undefined && wrappers?.isEmpty !== false) return handler(body, message)
+    const work = (): unknown =>
+      failure === undefined ? handler(body, message) : onFailure!(body, message, new Error(failure))
+    if (wrappers === undefined) return work()
+    const { id, topic: name } = message
+    return wrappers.run({ kind: 'consumer', name, id, attempt, isLastAttempt, payload: body }, work)
+  }
+
+  #warnOfUnknownBody({ delivery: { message } }: Job, { reason }: Outcome): void {
+    const fields = { topic: message.topic, group: this.#plan.group, messageId: message.id }
+    if (reason !== this.#lastUnknownBody) this.#ctx.log.warn(reason, fields)
+    this.#lastUnknownBody = reason
+  }
+
+  /** A lost note is only missed by the console, and the next one repeats its lines. */
+  #sendNote({ notes, delivery }: Job): void {
+    if (notes?.hasNews !== true || delivery.isOwnQueue !== true) return
+    const note = notes.takeNote()
+    this.#source.engine.note?.(this.#plan.group, delivery, note).then(
+      () => notes.onNoted(note),
+      () => (notes.hasNews = true),
+    )
+  }
+
+  /** A queue that delivers no failures gets the dead letter only after `onFailure` has run. */
+  #settle(job: Job, outcome: Outcome): Promise<unknown> | void {
+    const { delivery } = job
+    const { failure, isOwnQueue } = delivery
+    if (outcome !== ack || failure !== undefined) this.#sendNote(job)
+    if (outcome.kind === 'dead' && callsOnFailure(delivery, this.#rules))
+      return this.#accept({ ...delivery, failure: outcome.reason }, '', job.renewedMs)
+    const isOver = failure !== undefined && !isOwnQueue && outcome.kind !== 'release'
+    const reported = isOver ? ({ kind: 'dead', afterMs: 0, reason: failure } as const) : outcome
+    return this.#source.engine.settle(this.#plan.group, delivery, reported)
   }
 
   /**
@@ -325,11 +378,16 @@ export class Consumer<Body> {
     const { engine } = this.#source
     const nowMs = clock.monotonic()
     if (job.pendingOutcome !== undefined) this.#overdueJobs.delete(job)
-    if (outcome !== release && job.startMs !== undefined) {
+    if (outcome?.kind !== 'release' && job.startMs !== undefined) {
       const seconds = (nowMs - job.startMs) / 1000
       this.#handleSeconds[outcome === ack ? 'ok' : 'failed'].record(seconds, span)
       if (outcome !== ack)
-        log.warn(error, { topic, group, messageId, attempt: job.delivery.attempt })
+        log.warn(judgeFailure(error).error, {
+          topic,
+          group,
+          messageId,
+          attempt: job.delivery.attempt,
+        })
     }
     span?.end(error)
     this.#settlingCount++
@@ -337,7 +395,7 @@ export class Consumer<Body> {
     try {
       // Wait for a pending renewal, because it may change the receipt.
       if (job.renewal !== undefined && engine.flush === undefined) await job.renewal
-      const settlement = outcome && engine.settle(group, job.delivery, outcome)
+      const settlement = outcome && this.#settle(job, outcome)
       // Flush now if the watch timer is overdue. Handlers that block the event loop after an await
       // end one after another, so no timer or I/O can run between them.
       if (nowMs > this.#watchDueMs + watchIntervalMs) void this.#flush()
@@ -360,7 +418,7 @@ export class Consumer<Body> {
     const abort = (): void => {
       job.controller ??= new AbortController()
       job.controller.abort(reason)
-      const holdsKey = job.startMs !== undefined && job.delivery.message.orderKey !== ''
+      const holdsKey = job.startMs !== undefined && job.lane !== '' && job.lane !== redeliveryLane
       if (outcome === undefined || !holdsKey) return void this.#end(job, outcome, reason)
       job.pendingOutcome ??= { outcome, reason }
       this.#overdueJobs.add(job)
@@ -378,12 +436,13 @@ export class Consumer<Body> {
     const { timeoutMs } = this.#plan
     const nowMs = this.#ctx.clock.monotonic()
     for (const job of this.#jobs) {
+      this.#sendNote(job)
       if (job.pendingOutcome === undefined && nowMs - (job.startMs ?? nowMs) >= timeoutMs) {
         const timeoutError = mqError(
           'SETTEE_MQ_TIMEOUT',
           `the handler did not finish within its timeoutMs of ${timeoutMs}`,
         )
-        this.#abort(job, timeoutError, this.#failureOf(job, timeoutError))
+        this.#abort(job, timeoutError, decideOutcome(job.delivery, this.#rules, timeoutError))
       } else if (nowMs - job.renewedMs >= this.#source.engine.renewEveryMs) {
         job.renewal ??= this.#renew(job, nowMs)
       }

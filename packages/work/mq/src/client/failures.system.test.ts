@@ -86,14 +86,14 @@ test('the consumers of an application drain concurrently, and all release their 
   assert.ok(held.every(({ signal }) => signal.aborted))
 })
 
-test('for an invalid body, the log and the dead letter name the field but not its value', async (t) => {
+test('for an invalid body, the log and the stored reason name the field but not its value', async (t) => {
   const { send, start, until, broker, lines } = await startQueueFixture(t)
   await send(orders, { card: '4111-s3cret' })
   await start(
     'mail',
     consume(topic('orders', { schema: v.object({ card: v.number() }) }), () => {}),
   )
-  const reason = () => broker.state.subscriptionOf('orders', 'mail')?.leases.dead.get(0)?.reason
+  const reason = () => broker.state.subscriptionOf('orders', 'mail')?.taskAt(0)?.reason
   await until(reason)
   assert.match(reason()!, /body\.card/)
   assert.doesNotMatch([reason(), ...lines].join(), /s3cret/)

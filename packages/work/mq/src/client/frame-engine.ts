@@ -1,6 +1,6 @@
 /** The client of the embedded queue, over Settee's own protocol. */
 import { Caller, createPrecheck, type CallerOptions } from '@settee/bolt/internal'
-import { isSetteeError, type Clock } from '@settee/kit/internal'
+import { isSetteeError, type AttemptNote, type Clock } from '@settee/kit/internal'
 import type { Position } from '../core/position.ts'
 import type { BroadcastBatch, BroadcastRequest } from '../protocol/broadcast.ts'
 import { cutReason } from '../protocol/engine.ts'
@@ -114,6 +114,10 @@ export class FrameEngine implements Engine {
       reason,
     })
     return receipt
+  }
+
+  async note(group: string, { message, receipt }: Delivery, note: AttemptNote): Promise<void> {
+    await this.#caller.call(exchanges.note, { topic: message.topic, group, receipt, note })
   }
 
   exportMessages(request: ExportRequest): Promise<ExportBatch> {

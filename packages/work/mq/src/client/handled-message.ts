@@ -1,10 +1,16 @@
 /** What a handler learns of its message, and what Settee derives its keys and ids from. */
-import { bindWork, currentWork, handlerInfo } from '@settee/kit/internal'
-import type { HandlerInfo, RequestContext } from '@settee/kit/internal'
+import { AttemptLog, bindWork, currentWork, handlerInfo } from '@settee/kit/internal'
+import type {
+  Clock,
+  HandlerContext,
+  HandlerInfo,
+  Logger,
+  RequestContext,
+} from '@settee/kit/internal'
 import type { Delivery } from '../protocol/engine.ts'
 
 /** The metadata that a handler receives with the body. */
-export interface Message {
+export interface Message extends HandlerContext {
   /** The same in every attempt and replay. */
   readonly id: string
   /** As it was given to `topic()`. */
@@ -22,8 +28,6 @@ export interface Message {
   readonly orderKey: string
   readonly keys: readonly string[]
   readonly properties: Readonly<Record<string, string>>
-  /** The number of the attempt, starting at 1. */
-  readonly attempt: number
   /** When the message was sent, by the producer's clock. */
   readonly sentAt: Date
   /**
@@ -40,6 +44,18 @@ export interface Attempt {
   /** Created on first use of the signal. */
   controller: AbortController | undefined
   hasSucceeded: boolean
+  /** Created on first use. */
+  notes: AttemptLog | undefined
+}
+
+/** What all messages of one consumer share. */
+export interface Reception {
+  readonly topic: string
+  readonly group: string
+  /** What tells the instances of a broadcast consumer apart; otherwise empty. */
+  readonly instance: string
+  readonly clock: Clock
+  readonly log: Logger
 }
 
 export class HandledMessage implements Message {
@@ -53,24 +69,29 @@ export class HandledMessage implements Message {
   readonly keys: readonly string[]
   readonly properties: Readonly<Record<string, string>>
   readonly attempt: number
+  readonly isLastAttempt: boolean
   readonly sentAt: Date
   readonly #attempt: Attempt
+  readonly #reception: Reception
 
-  /** @param instance what tells the instances of a broadcast consumer apart; otherwise empty. */
-  constructor(own: Attempt, topic: string, group: string, instance: string) {
-    const { message, attempt } = own.delivery
+  constructor(own: Attempt, reception: Reception, isLastAttempt: boolean) {
+    const { topic, group, instance } = (this.#reception = reception)
+    const { message, attempt, failure } = own.delivery
     this.id = message.id
     this.topic = topic
     this.group = group
     this.originTopic = message.originTopic
     // An id is unique only within the topic to which the message was first sent.
     const origin = message.originTopic && `:${message.originTopic}`
-    this.idempotencyKey = `${message.topic}${origin}/${group}${instance}/${message.id}`
+    // What `onFailure` does is no repetition of what the handler has done.
+    const purpose = failure === undefined ? '' : '!failure'
+    this.idempotencyKey = `${message.topic}${origin}/${group}${instance}${purpose}/${message.id}`
     this.tag = message.tag
     this.orderKey = message.orderKey
     this.keys = message.keys
     this.properties = Object.fromEntries(message.properties.map(({ name, value }) => [name, value]))
     this.attempt = attempt
+    this.isLastAttempt = isLastAttempt
     this.sentAt = new Date(message.bornAt)
     this.#attempt = own
     bindWork(own.context, this)
@@ -87,5 +108,22 @@ export class HandledMessage implements Message {
 
   get signal(): AbortSignal {
     return (this.#attempt.controller ??= new AbortController()).signal
+  }
+
+  /** A getter, so that it can be destructured and costs other messages nothing. */
+  get log(): Message['log'] {
+    return (text, fields) => {
+      const { topic, group, clock, log } = this.#reception
+      log.info(text, { topic, group, messageId: this.id, attempt: this.attempt, ...fields })
+      this.#notes.write(clock.now(), text, fields)
+    }
+  }
+
+  get progress(): Message['progress'] {
+    return (done, total) => this.#notes.progress(done, total)
+  }
+
+  get #notes(): AttemptLog {
+    return (this.#attempt.notes ??= new AttemptLog())
   }
 }

@@ -183,7 +183,7 @@ test('each instance of a broadcast consumer sends its own messages', async (t) =
   await until(() => broker.state.topics.get('evicted')?.end === 2)
 })
 
-test('a mistake in a handler raises an incident at once, and its message waits', async (t) => {
+test('a mistake in a handler makes its message a dead letter at once', async (t) => {
   const { send, start, until, broker } = await startQueueFixture(t)
   const monitor = new QueueMonitor(broker)
   let id = 'taken'
@@ -195,8 +195,12 @@ test('a mistake in a handler raises an incident at once, and its message waits',
   await start('returns', consume(orders, handle))
   await send(orders, 1)
   await until(() => broker.state.subscriptionOf('orders', 'returns')?.totals.failed === 1)
-  assert.match(monitor.incidents()[0]!.message, /@0 .* waits \(SETTEE_ID_CONFLICT: the id "taken"/)
+  assert.match(
+    monitor.incidents()[0]!.message,
+    /1 dead letter .* \(SETTEE_ID_CONFLICT: the id "taken"/,
+  )
   id = 'free'
+  await broker.admin.endDead('orders', 'returns', 'revived')
   await until(() => broker.subscriptionOf('orders', 'returns').lag === 0)
   assert.deepEqual([broker.topicOf('refunds').end, monitor.incidents()], [2, []])
 })

@@ -5,7 +5,9 @@
  */
 import type { RecordPlace } from '@settee/journal/internal'
 import type { Task, Work } from '@settee/kit/internal'
+import { isUnknownBodyReason } from '../protocol/engine.ts'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
+import { markFailure, unmarkIfEnded } from './failure-marks.ts'
 import type { Step } from './history.ts'
 import { idUseOf } from './id-use.ts'
 import { removeSuffix } from './message-id.ts'
@@ -188,9 +190,11 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     if (kind !== 'release') subscription.retries.remove(offset)
     if (kind === 'ack') {
       subscription.totals.acknowledged++
+      unmarkIfEnded(state, subscription, offset)
       state.history.add(id, offset, { kind: 'acknowledged', at, note: task.consumer })
     } else if (kind === 'release') {
-      if (isLossReason(reason)) task.reason = reason
+      if (isLossReason(reason) || isUnknownBodyReason(reason)) task.reason = reason
+      else if (isUnknownBodyReason(task.reason)) task.reason = ''
       state.history.add(id, offset, { kind: 'released', at, note: task.consumer })
     } else if (kind !== 'renew') {
       recordFailure(state, subscription, task, { kind: 'failed', at, note: reason })
@@ -204,10 +208,12 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     recordFailure(state, subscription, task, { kind: 'expired', at, note: task.consumer })
   },
   deadEnded(state, { id, offsets, how }, at) {
-    const { leases } = state.subscriptions.get(id)!
+    const subscription = state.subscriptions.get(id)!
+    const { leases } = subscription
     for (const offset of offsets) {
       const task = leases.dead.get(offset)!
       leases.remove(task)
+      unmarkIfEnded(state, subscription, offset)
       if (how === 'revived') leases.add(task)
       state.history.add(id, offset, { kind: how, at, note: '' })
     }
@@ -217,6 +223,8 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     const subscription = state.subscriptions.get(id)!
     subscription.cursor = Math.min(subscription.cursor, offset)
     subscription.leases.keep((task) => task.offset < offset)
+    for (const marked of subscription.notices.open.keys())
+      unmarkIfEnded(state, subscription, marked)
     subscription.onMoved(offset)
     subscription.progress &&= { ...subscription.progress, replayedEnd: subscription.topic.end }
     state.revivalCount++
@@ -323,14 +331,16 @@ function takeDelayed(
 }
 
 function recordFailure(
-  { history }: QueueState,
-  { id, totals }: Subscription,
+  state: QueueState,
+  subscription: Subscription,
   task: Task,
   step: Step,
 ): void {
+  const [{ history }, { id, totals }] = [state, subscription]
   totals.failed++
   history.add(id, task.offset, step)
   if (task.phase !== 'dead') return
   totals.dead++
+  markFailure(state, subscription, task.offset)
   history.add(id, task.offset, { kind: 'dead', at: step.at, note: task.reason })
 }

@@ -20,6 +20,15 @@ export const heldFromName = 'held-from'
 /** The attribute of a subscription that is `hold` if its dead letters hold their keys. @format */
 export const onDeadLetterName = 'on-dead-letter'
 
+/** The attribute of a subscription whose consumers have `onFailure`. @format */
+export const onFailureName = 'on-failure'
+
+/**
+ * With an offset, the attribute of a subscription that marks a dead letter for `onFailure`. Its value
+ * is the number of calls so far. @format
+ */
+export const failureMarkPrefix = 'failure of '
+
 export interface Attribute {
   /** The id of a topic or a subscription, or {@link wholeQueue}. */
   readonly id: number

@@ -3,6 +3,7 @@ import { InternalRecentIds } from '@settee/kit/internal'
 import type { Envelope } from '../protocol/message.ts'
 import {
   Attributes,
+  failureMarkPrefix,
   heldFromName,
   onDeadLetterName,
   wholeQueue,
@@ -106,6 +107,8 @@ export class QueueState {
       subscription.leases.holdsKeys !== (value === 'hold')
     )
       subscription.leases.holdsKeys = value === 'hold'
+    if (name.startsWith(failureMarkPrefix))
+      subscription?.onFailureMark(Number(name.slice(failureMarkPrefix.length)), value)
     if (subscription === undefined || name !== heldFromName) return
     subscription.heldFrom = Number(value)
     this.revivalCount++
@@ -128,7 +131,10 @@ export class QueueState {
    */
   reindex(): void {
     this.delayed.reindex()
-    for (const { leases } of this.subscriptions.values()) leases.reindex()
+    for (const { leases, notices } of this.subscriptions.values()) {
+      leases.reindex()
+      notices.reindex()
+    }
   }
 }
 

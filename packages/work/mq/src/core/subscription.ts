@@ -101,6 +101,10 @@ export class Subscription {
   readonly group: string
   readonly leases = new Leases()
   readonly retries = new RetryPlaces()
+  /** A task for each dead letter that is marked for `onFailure`. Their leases are not stored. */
+  readonly notices = new Leases()
+  /** About how many open tasks wait for newer code, or behind such a task. It is not stored. */
+  parkedCount = 0
   cursor = 0
   /** Retention keeps no unread message before this offset for the group; Infinity if released. */
   heldFrom = 0
@@ -208,6 +212,19 @@ export class Subscription {
     return { cursor: offset, work, commit: toCommit({ ...progress, aheadCount }) }
   }
 
+  /** @param callCount the value of the mark, which is empty if it was removed. */
+  onFailureMark(offset: number, callCount: string): void {
+    const { notices } = this
+    if (!notices.open.has(offset)) notices.add({ offset, order: 0, sizeBytes: 0, at: 0 })
+    const notice = notices.open.get(offset)!
+    if (callCount === '') notices.remove(notice)
+    else notice.attempt = Number(callCount)
+  }
+
+  noticeReceiptOf(notice: Task): string {
+    return noticePrefix + this.receiptOf(notice)
+  }
+
   /** A receipt stays the same for the whole lease, including across renewals and restarts. */
   receiptOf({ offset, token }: Task): string {
     return `${this.id}.${offset}.${token}`
@@ -219,6 +236,7 @@ export class Subscription {
    * @throws SETTEE_MQ_LEASE_LOST.
    */
   holderOf(receipt: string, isAck: boolean): Task | undefined {
+    if (isNoticeReceipt(receipt)) return this.#noticeOf(receipt, isAck)
     const [, id, offset = 0, token = 0] = /^(\d+)\.(\d+)\.(\d+)$/.exec(receipt)?.map(Number) ?? []
     if (id === this.id && token > 0 && token <= this.leases.lastToken) {
       const task = this.taskAt(offset)
@@ -229,6 +247,21 @@ export class Subscription {
     }
     throw leaseLost(this.topic.name, this.group)
   }
+
+  #noticeOf(receipt: string, isAck: boolean): Task | undefined {
+    const notice = this.notices.open.get(Number(receipt.split('.')[1]))
+    if (notice === undefined && isAck) return undefined
+    if (notice !== undefined && notice.token > 0 && this.noticeReceiptOf(notice) === receipt)
+      return notice
+    throw leaseLost(this.topic.name, this.group)
+  }
+}
+
+const noticePrefix = 'failure:'
+
+/** Whether the receipt is that of a delivery for `onFailure`. */
+export function isNoticeReceipt(receipt: string): boolean {
+  return receipt.startsWith(noticePrefix)
 }
 
 /** The progress of a group, or the one with which it starts to commit offsets. */

@@ -2,7 +2,7 @@
  * The interface through which producers and consumers use a queue: the embedded queue (in process,
  * or over Settee's own protocol), or RocketMQ (over gRPC).
  */
-import type { TaskOutcome } from '@settee/kit/internal'
+import type { AttemptNote, TaskOutcome } from '@settee/kit/internal'
 import type { Envelope } from './message.ts'
 
 export interface Engine {
@@ -36,6 +36,8 @@ export interface Engine {
    * @throws SETTEE_MQ_LEASE_LOST.
    */
   settle(group: string, delivery: Delivery, outcome: Outcome): Promise<string>
+  /** Sends log lines and progress. Only for a delivery with `isOwnQueue`. */
+  note?(group: string, delivery: Delivery, note: AttemptNote): Promise<void>
   /**
    * Immediately sends the outcomes settled in this turn of the event loop. An engine with this
    * method never changes a receipt, so one outcome need not wait for the response to another.
@@ -73,6 +75,7 @@ export interface OwnTerms {
   readonly groupSource: (typeof groupSources)[number]
   /** A hash of the handler's source code; 0 if it is unknown. */
   readonly handlerHash: number
+  readonly hasOnFailure: boolean
 }
 
 export const groupSources = ['unknown', 'application', 'option'] as const
@@ -80,6 +83,7 @@ export const defaultOwnTerms: OwnTerms = {
   onDeadLetter: 'hold',
   groupSource: 'unknown',
   handlerHash: 0,
+  hasOnFailure: false,
 }
 
 export interface ReceiveRequest {
@@ -114,6 +118,15 @@ export interface Delivery {
   /** The number of the attempt, starting at 1. */
   readonly attempt: number
   readonly receipt: string
+  /** The limit of the group, if the queue states it. */
+  readonly maxAttempts?: number | undefined
+  /**
+   * Set by the embedded queue over Settee's own protocol, after release 0.4.0. It delivers final
+   * failures, keeps notes, and accepts a pause of more than {@link maxLeaseOrDelayMs}.
+   */
+  readonly isOwnQueue?: true
+  /** If set, the message has failed for good with this reason, and is only for `onFailure`. */
+  readonly failure?: string | undefined
 }
 
 /** Its reason is truncated to {@link maxReasonLength}. */
@@ -126,6 +139,21 @@ export function cutReason(reason: string): string {
   if (reason.length <= maxReasonLength) return reason
   return `${reason.slice(0, maxReasonLength - 1).toWellFormed()}…`
 }
+
+/** Journals contain it, so it must not change. @format */
+const unknownBodyPrefix = 'it waits for newer code: '
+
+/** The reason with which a consumer releases a message that its schema rejects. */
+export function unknownBodyReason(problem: string): string {
+  return unknownBodyPrefix + problem
+}
+
+export function isUnknownBodyReason(reason: string): boolean {
+  return reason.startsWith(unknownBodyPrefix)
+}
+
+/** How often the embedded queue delivers a dead letter to an `onFailure` that fails. */
+export const maxFailureCalls = 10
 /** The longest lease and the longest retry delay, as in RocketMQ. */
 export const maxLeaseOrDelayMs = 12 * 3_600_000
 /** The maximum number of messages in one receive. */

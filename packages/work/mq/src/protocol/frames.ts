@@ -4,13 +4,22 @@
  */
 import { defineProtocol, exchange } from '@settee/bolt/internal'
 import { taskOutcomeKinds } from '@settee/kit/internal'
-import { flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/internal/fields'
+import {
+  flag,
+  list,
+  oneOf,
+  optional,
+  struct,
+  text,
+  uint,
+  type Field,
+} from '@settee/kit/internal/fields'
 import type { ByteReader } from '@settee/wire/internal'
 import { position } from '../core/position.ts'
 import { mqErrors } from '../errors.ts'
 import { broadcastBatch, broadcastRequest } from './broadcast.ts'
 import { groupSources, maxReceiveCount, onDeadLetterValues } from './engine.ts'
-import type { ReceiveRequest, Stored } from './engine.ts'
+import type { Delivery, ReceiveRequest, Stored } from './engine.ts'
 import { envelope, maxBodyBytes, maxPropertyBytes } from './message.ts'
 import { exportBatch, exportRequestFields, importRequest, type ExportRequest } from './transfer.ts'
 
@@ -24,7 +33,34 @@ const delivery = struct({
   attempt: uint,
   receipt: text,
 })
-const deliveries = list(delivery, maxReceiveCount)
+const plainDeliveries = list(delivery, maxReceiveCount)
+const failureReason = optional(text)
+/** After the list come further fields of each delivery, which release 0.4.0 neither sends nor reads. */
+const deliveries: Field<readonly Delivery[]> = {
+  write(writer, items) {
+    plainDeliveries.write(writer, items)
+    for (const { maxAttempts = 0, failure } of items) {
+      uint.write(writer, maxAttempts)
+      failureReason.write(writer, failure)
+    }
+  },
+  read(reader) {
+    const items = plainDeliveries.read(reader)
+    if ((reader as ByteReader).remaining === 0) return items
+    return items.map(({ message, offset, storedAt, attempt, receipt }) => {
+      const maxAttempts = uint.read(reader) || undefined
+      const failure = failureReason.read(reader)
+      return { message, offset, storedAt, attempt, receipt, maxAttempts, failure, isOwnQueue: true }
+    })
+  },
+}
+const maxNotedLines = 1000
+const note = struct({
+  done: uint,
+  total: uint,
+  linesBefore: uint,
+  lines: list(struct({ at: uint, text }), maxNotedLines),
+})
 const receiveFields = {
   ...subscription,
   tags: list(text, maxPropertyBytes),
@@ -64,6 +100,7 @@ const own = optionalLast(
     onDeadLetter: oneOf(onDeadLetterValues),
     groupSource: oneOf(groupSources),
     handlerHash: uint,
+    hasOnFailure: flag,
   }),
 )
 const exportRequest = struct<ExportRequest>({
@@ -96,6 +133,7 @@ export const exchanges = {
     }),
     emptyStruct,
   ),
+  note: exchange('note', struct({ ...subscription, receipt: text, note }), emptyStruct),
   export: exchange('export', exportRequest, exportBatch),
   import: exchange('import', importRequest, position),
   hasGroup: exchange('hasGroup', struct(subscription), flag),

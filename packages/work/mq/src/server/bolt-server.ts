@@ -117,6 +117,11 @@ class ClientSession implements Visit<typeof exchanges> {
       this.#access.requireLease(this.#client, one.topic, one.group, one.receipt)
       return this.#broker.settle(one.topic, one.group, one.receipt, one, true)
     },
+    note: async ({ topic, group, receipt, note }) => {
+      this.#access.requireLease(this.#client, topic, group, receipt)
+      this.#broker.note(topic, group, receipt, note)
+      return {}
+    },
   }
 
   leave(): void {

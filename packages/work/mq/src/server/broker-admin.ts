@@ -104,6 +104,15 @@ export class BrokerAdmin {
     await this.#broker.store.durable()
   }
 
+  /** Makes messages that wait for newer code dead letters, without waiting for the flush. */
+  giveUp(subscription: Subscription, offsets: readonly number[]): void {
+    const { id, leases } = subscription
+    for (const offset of offsets) {
+      const { reason } = leases.open.get(offset)!
+      this.#broker.store.append('settled', { id, offset, kind: 'dead', afterMs: 0, reason })
+    }
+  }
+
   /**
    * Redrives or discards the selected dead letters, or all dead letters if none are selected. A
    * redrive (`revived`) resets the attempt count. Returns the number of affected dead letters.

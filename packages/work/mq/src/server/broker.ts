@@ -3,7 +3,7 @@
  * protocol and the admin API all call it. Each method resolves when its result is on disk, even if
  * it changed nothing, because an identical earlier request may still be waiting for its flush.
  */
-import type { Logger, Task } from '@settee/kit/internal'
+import { maxRetryAfterMs, type AttemptNote, type Logger, type Task } from '@settee/kit/internal'
 import { weightOf } from '../core/entry.ts'
 import { parseFilter } from '../core/filter/parse.ts'
 import { checkWritable, findOperatorAttempts, groupOptionsOf } from '../core/operator-options.ts'
@@ -20,6 +20,7 @@ import { maxLeaseOrDelayMs, maxReceiveCount } from '../protocol/engine.ts'
 import type { Delivery, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
 import { checkEnvelope, checkText, deadLetterTopicOf, latestTime } from '../protocol/message.ts'
 import type { Envelope } from '../protocol/message.ts'
+import type { MessageNotes } from './attempt-notes.ts'
 import { BroadcastReader } from './broadcast-reader.ts'
 import { BrokerAdmin } from './broker-admin.ts'
 import { DeadLetterForwarder } from './dead-letter-forwarder.ts'
@@ -193,6 +194,11 @@ export class Broker {
     checkRange('waitMs', request.waitMs, 0, maxWaitMs)
     const subscription = this.#join(request, receiver.consumer)
     adoptRules(this.store, subscription, request.own?.onDeadLetter)
+    this.#dispatcher.notices.join(
+      subscription,
+      receiver.consumer,
+      request.own?.hasOnFailure === true,
+    )
     this.newGroups.onReceive(subscription, request)
     this.leftovers.onUse(subscription, 'other')
     this.#forwarder.onReceive(request.topic)
@@ -204,22 +210,41 @@ export class Broker {
   /**
    * Records an outcome; the receipt does not change. Throws SETTEE_MQ_LEASE_LOST, _BAD_OPTION,
    * _FULL, _UNCONFIRMED.
-   * @param isPipelined whether the consumer receives further messages before this call returns. An
-   *   acknowledgement then waits for the next flush instead of starting one.
+   * @param isOwnClient whether the consumer uses Settee's own protocol. It receives further messages
+   *   before this call returns, so an acknowledgement waits for the next flush instead of starting one.
    */
   async settle(
     topic: string,
     group: string,
     receipt: string,
     outcome: Outcome,
-    isPipelined = false,
+    isOwnClient = false,
   ): Promise<void> {
-    checkRange('afterMs', outcome.afterMs, 0, maxLeaseOrDelayMs)
+    const isPause = isOwnClient && (outcome.kind === 'retry' || outcome.kind === 'dead')
+    checkRange('afterMs', outcome.afterMs, 0, isPause ? maxRetryAfterMs : maxLeaseOrDelayMs)
     const subscription = this.state.subscriptionOf(topic, group)
     if (subscription === undefined) throw leaseLost(topic, group)
-    const mayLinger = isPipelined && outcome.kind === 'ack'
+    const mayLinger = isOwnClient && outcome.kind === 'ack'
     this.#dispatcher.settle(subscription, receipt, outcome, mayLinger)
     await this.store.durable(mayLinger)
+  }
+
+  /** Keeps a handler's log lines and progress for operators. Throws SETTEE_MQ_LEASE_LOST. */
+  note(topic: string, group: string, receipt: string, note: AttemptNote): void {
+    const subscription = this.subscriptionOf(topic, group)
+    const { offset } = subscription.holderOf(receipt, false)!
+    this.#dispatcher.notes.add(subscription, offset, receipt, note)
+  }
+
+  findNotes(subscription: Subscription, offset: number): MessageNotes | undefined {
+    return this.#dispatcher.notes.find(subscription, offset)
+  }
+
+  /** The tasks whose bodies the schemas of all running consumers have rejected. */
+  listUnknownBodies(subscription: Subscription): readonly Task[] {
+    const { unknownBodies } = this.#dispatcher
+    if (!unknownBodies.has(subscription)) return []
+    return unknownBodies.rejectedByAll(subscription, this.runningOf(subscription))
   }
 
   /**
@@ -231,6 +256,7 @@ export class Broker {
     this.exporter.leave(consumer)
     for (const subscription of this.state.subscriptions.values()) {
       subscription.leases.shorten(this.store.steadyMs, consumer)
+      subscription.notices.shorten(this.store.steadyMs, consumer)
       this.#loop.arm(subscription.leases.nextDueMs)
     }
   }

@@ -78,14 +78,15 @@ export class DeadLetterForwarder {
   }
 
   async #forwardDead(subscription: Subscription): Promise<void> {
-    const { id, topic, group, leases } = subscription
+    const { id, topic, group, leases, notices } = subscription
     const change = { topic: deadLetterTopicOf(group), originTopic: topic.name, deliverAt: 0 }
     for (const offset of leases.dead.keys()) {
+      if (notices.open.has(offset)) continue
       await this.#broker.store.durable()
       const [message] = await this.#broker.store.messagesAt(topic, [offset])
       if (!this.#isForwarded(subscription)) return
       // An unreadable dead letter is not forwarded; an operator must handle it.
-      if (message instanceof Error || !leases.dead.has(offset)) continue
+      if (message instanceof Error || !leases.dead.has(offset) || notices.open.has(offset)) continue
       // Append both records synchronously, so that no redrive can happen between them.
       const target = this.#broker.openTopic(change.topic)
       this.#broker.appendMessage(

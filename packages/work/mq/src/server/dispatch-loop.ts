@@ -170,7 +170,7 @@ export class DispatchLoop {
       this.#attempt(() => this.#store.append('tick', {}))
     }
     retention.tick()
-    this.dispatcher.rollouts.review()
+    this.dispatcher.review()
     this.#onTick()
   }
 }

@@ -9,17 +9,20 @@
 import { messageOf, type Logger, type Task, type Timer, type Work } from '@settee/kit/internal'
 import { findPause } from '../core/operator-options.ts'
 import { selectionOf, selects, type Selection } from '../core/selection.ts'
-import type { Subscription } from '../core/subscription.ts'
+import { isNoticeReceipt, type Subscription } from '../core/subscription.ts'
 import { isLossReason } from '../core/suspects.ts'
 import { mqMessages } from '../message-catalog.ts'
-import { cutReason, overdueReason, release } from '../protocol/engine.ts'
+import { cutReason, isUnknownBodyReason, overdueReason, release } from '../protocol/engine.ts'
 import type { Delivery, Outcome, ReceiveRequest } from '../protocol/engine.ts'
 import type { Envelope } from '../protocol/message.ts'
+import { AttemptNotes } from './attempt-notes.ts'
+import { FailureNotices } from './failure-notices.ts'
 import { admitMatches } from './filtered-admission.ts'
 import { Isolator } from './isolator.ts'
 import { isLost, type Store } from './store.ts'
 import { TagRollouts } from './tag-rollouts.ts'
 import type { RetentionManager } from './retention-manager.ts'
+import { UnknownBodies, unknownBodyPauseMs } from './unknown-bodies.ts'
 import { countWaiting, type LiveCount } from './live-count.ts'
 
 /** The consumer that makes a receive. */
@@ -55,6 +58,9 @@ const betweenReceivesMs = 30_000
 
 export class Dispatcher {
   readonly rollouts: TagRollouts
+  readonly notices: FailureNotices
+  readonly notes = new AttemptNotes()
+  readonly unknownBodies = new UnknownBodies()
   /** The consumers that pull by offset; see pullers.ts. No set is empty. */
   readonly pullers = new WeakMap<Subscription, Set<{ readonly name: string }>>()
   readonly #isolator: Isolator
@@ -86,12 +92,20 @@ export class Dispatcher {
     this.#waiting = countWaiting(store, 'receives')
     this.#isolator = new Isolator(store)
     this.rollouts = new TagRollouts(store, log, (one) => this.runningOf(one))
+    this.notices = new FailureNotices(store, log, (one) => this.runningOf(one))
   }
 
   /** Call this after the store has opened. */
   start(): void {
     this.#isolator.start()
     this.rollouts.start()
+    for (const one of this.#store.state.subscriptions.values()) this.unknownBodies.restore(one)
+  }
+
+  /** Call this every second. */
+  review(): void {
+    this.rollouts.review()
+    this.unknownBodies.review((one) => this.runningOf(one))
   }
 
   /** Cleans up after a subscription was removed. */
@@ -99,6 +113,7 @@ export class Dispatcher {
     this.dismiss((one) => one === subscription)
     this.#isolator.forget(subscription)
     this.rollouts.forget(subscription)
+    this.unknownBodies.forget(subscription)
   }
 
   overdueSince(task: Task): number | undefined {
@@ -177,6 +192,7 @@ export class Dispatcher {
     // A lease would use up an attempt, although no consumer can get its message.
     if (store.findStall?.() !== undefined || store.isHeld()) return
     this.#expireLeases(subscription)
+    this.notices.expire(subscription)
     if (findPause(store.state, subscription.topic.name, subscription.group) !== undefined) return
     // Advance the cursor without waiting for a receive. A pending tag removal is stored only when
     // the cursor reaches it, and would be lost in a restart before then.
@@ -192,9 +208,12 @@ export class Dispatcher {
       if (this.#readingBytes >= store.limits.maxReadingBytes) {
         return void this.#throttledSubscriptions.add(subscription)
       }
+      const hasNotices = subscription.notices.size > 0
+      if (hasNotices && this.#serveNotices(subscription, receive)) continue
       const tasks = this.#chooseTasks(subscription, receive)
       if (tasks.length === 0) {
         if (this.#isolator.isActive || this.rollouts.has(subscription)) continue
+        if (hasNotices || this.unknownBodies.has(subscription)) continue
         return
       }
       const { consumer, graceMs } = receive.receiver
@@ -220,16 +239,17 @@ export class Dispatcher {
   }
 
   /** @throws SETTEE_MQ_LEASE_LOST. */
-  settle(
-    subscription: Subscription,
-    receipt: string,
-    { kind, afterMs, reason }: Outcome,
-    mayLinger = false,
-  ): void {
+  settle(subscription: Subscription, receipt: string, outcome: Outcome, mayLinger = false): void {
     const { id } = subscription
+    const { kind, afterMs, reason } = outcome
     const task = subscription.holderOf(receipt, kind === 'ack')
     if (task === undefined) return
+    if (isNoticeReceipt(receipt)) {
+      this.notices.settle(subscription, task, { ...outcome, reason: cutReason(reason) })
+      return this.#wake(subscription)
+    }
     const { offset, token } = task
+    const isUnknownBody = kind === 'release' && isUnknownBodyReason(reason)
     if (reason === overdueReason && this.overdueSince(task) === undefined)
       this.#overdue.set(task, { token, sinceMs: this.#store.steadyMs })
     const isAttemptExempt =
@@ -241,10 +261,12 @@ export class Dispatcher {
       id,
       offset,
       kind: isAttemptExempt ? 'release' : kind,
-      afterMs,
+      afterMs: isUnknownBody ? unknownBodyPauseMs : afterMs,
       reason: truncatedReason,
     }
     this.#store.append('settled', settled, mayLinger)
+    if (isUnknownBody) this.unknownBodies.add(subscription, offset, task.consumer)
+    if (kind === 'ack') this.notes.remove(subscription, offset)
     this.#wake(subscription)
     if (!this.#isolator.isActive) return
     for (const other of this.#isolator.waitingSubscriptions) this.#wake(other)
@@ -292,13 +314,33 @@ export class Dispatcher {
 
   /** Chooses the tasks for a receive. A suspect is delivered alone, and before ordinary tasks. */
   #chooseTasks(subscription: Subscription, { request, receiver: { consumer } }: Receive): Task[] {
-    const tasks = this.#collectReadyTasks(subscription, consumer, request.maxCount)
+    const tasks = this.unknownBodies.has(subscription)
+      ? this.#collectInTurns(subscription, consumer, request.maxCount)
+      : this.#collectReadyTasks(subscription, consumer, request.maxCount)
     if (!this.#isolator.isActive) return tasks
     const isWanted = (task: Task) => !this.rollouts.isForOthers(subscription, consumer, task)
     const isolatedTasks = this.#isolator.takeFor(subscription, consumer, isWanted)
     if (isolatedTasks === undefined) return tasks
     for (const task of tasks) subscription.leases.putBack(task)
     return isolatedTasks
+  }
+
+  /** Returns either ready tasks, or tasks that other consumers' schemas have rejected. */
+  #collectInTurns(subscription: Subscription, consumer: string, maxCount: number): Task[] {
+    const collectReady = () => this.#collectReadyTasks(subscription, consumer, maxCount)
+    const collectRejected = () => {
+      const isWanted = (task: Task) => !this.rollouts.isForOthers(subscription, consumer, task)
+      const offered = this.unknownBodies.offer(subscription, consumer, isWanted).take(maxCount)
+      let remainingBytes = this.#store.limits.maxReceiveBytes
+      return [...offered].filter(
+        ({ sizeBytes }, i) => (remainingBytes -= sizeBytes) >= 0 || i === 0,
+      )
+    }
+    const [first, second] = this.unknownBodies.takeTurn(subscription, consumer)
+      ? [collectRejected, collectReady]
+      : [collectReady, collectRejected]
+    const tasks = first()
+    return tasks.length > 0 ? tasks : second()
   }
 
   #collectReadyTasks(subscription: Subscription, consumer: string, maxCount: number): Task[] {
@@ -378,6 +420,7 @@ export class Dispatcher {
     }
     if (!this.#store.state.subscriptions.has(subscription.id)) return []
     const selection = selectionOf(request)
+    const { maxAttempts } = subscription.policy
     const deliveries: Delivery[] = []
     for (const [i, { offset, at, attempt, token, receipt }] of leasedTasks.entries()) {
       const message = messages[i]!
@@ -387,9 +430,21 @@ export class Dispatcher {
       else if (message instanceof Error) this.#settleUnreadable(subscription, receipt, message)
       else if (!selects(selection, message, subscription.isByValue))
         this.#reassign(subscription, tasks[i]!, message, selection)
-      else deliveries.push({ message, offset, storedAt: at, attempt, receipt })
+      else deliveries.push({ message, offset, storedAt: at, attempt, receipt, maxAttempts })
     }
     return deliveries
+  }
+
+  /** Returns whether the receive gets dead letters for its `onFailure`. */
+  #serveNotices(subscription: Subscription, receive: Receive): boolean {
+    const { request, receiver, signal } = receive
+    if (request.own?.hasOnFailure !== true) return false
+    const read = (deadLetters: readonly Task[]) => this.#read(subscription, deadLetters)
+    const deliveries = this.notices.deliver(subscription, request, receiver, signal, read)
+    if (deliveries === undefined) return false
+    this.#remove(subscription, receive)
+    deliveries.then(receive.resolve, receive.reject)
+    return true
   }
 
   /**

@@ -231,10 +231,11 @@ export class Store {
   }
 
   /** How many of `count` additional tasks a subscription may have. 0 or less means none. */
-  taskCapacityFor({ leases }: Subscription, count: number): number {
+  taskCapacityFor({ leases, parkedCount }: Subscription, count: number): number {
     const { limits, state } = this
-    // Dead letters and what they hold wait for an operator, so only the shared limit counts them.
-    const allowedCount = Math.min(count, limits.maxTasks - leases.open.size + leases.heldCount)
+    // What waits for an operator or a deployment counts only toward the shared limit.
+    const activeCount = Math.max(leases.open.size - leases.heldCount - parkedCount, 0)
+    const allowedCount = Math.min(count, limits.maxTasks - activeCount)
     const guaranteedCount = Math.ceil(limits.maxTotalTasks / limits.maxSubscriptions) - leases.size
     if (allowedCount <= guaranteedCount) return allowedCount
     const share = capacityOf({ limit: limits.maxTotalTasks, total: state.taskCount }, leases.size)

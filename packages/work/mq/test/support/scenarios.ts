@@ -5,7 +5,8 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { currentBusinessKey, currentContext, readTrace, runWithContext } from '@settee/kit'
-import { withBusinessKey, writeTrace } from '@settee/kit'
+import { refuse, retryAfter, withBusinessKey, writeTrace } from '@settee/kit'
+import * as v from 'valibot'
 import { topic } from '../../src/index.ts'
 import type { Inbox, Scenario, ScenarioFixture } from './scenario-fixture.ts'
 
@@ -193,6 +194,35 @@ export const scenarios: readonly Scenario[] = [
       const letters = dead.messages.map(({ id }, i) => `${id} ${String(dead.bodies[i])}`)
       assert.deepEqual(letters.toSorted(), ['broken {', 'failing 1'])
       assert.deepEqual(attemptsOf(inbox), [1, 2])
+    },
+  },
+  {
+    name: 'retryAfter sets the pause, refuse ends the attempts, and onFailure runs before %DLQ%GROUP',
+    async play(fixture) {
+      const dead = await consumeDead(fixture)
+      const [times, reasons] = [[] as number[], [] as string[]]
+      const onFailure = (_body: unknown, _message: unknown, error: Error) =>
+        reasons.push(error.message)
+      await fixture.consume({ backoff, onFailure }, () => {
+        throw times.push(fixture.now()) === 1 ? retryAfter(8000) : refuse('no money')
+      })
+      await fixture.send(1)
+      await dead.gets(1)
+      assert.deepEqual([times.length, reasons], [2, ['no money']])
+      assert.ok(times[1]! - times[0]! >= 8000, times.join())
+    },
+  },
+  {
+    name: 'a body that the schema rejects waits for a consumer that accepts it',
+    async play(fixture) {
+      const old = await fixture.consume({
+        of: topic(fixture.name, { schema: v.number() }),
+        maxAttempts: 1,
+      })
+      for (const body of ['newer', 1]) await fixture.send(body)
+      assert.deepEqual(await old.gets(1), [1])
+      await old.app.stop()
+      assert.deepEqual(await (await fixture.consume({ maxAttempts: 1 })).gets(1), ['newer'])
     },
   },
   {

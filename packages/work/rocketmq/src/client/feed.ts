@@ -192,6 +192,9 @@ export class Feed {
       invisibleDuration: leaseMs,
       longPollingTimeout: pollMs,
     }
+    // After a crash in the last attempt, `onFailure` needs one more delivery.
+    const { maxAttempts: allowed } = session.settings.backoffPolicy
+    const reserved = this.#request.own?.hasOnFailure === true && allowed > 1 ? 1 : 0
     await session.receive(request, (received) => {
       const { message, receipt, ...rest } = toDelivery(received)
       // Handle the message out of order instead of releasing it. A released message would become a
@@ -206,6 +209,7 @@ export class Feed {
       const properties = message.properties.filter(({ name }) => !isReserved(name))
       this.#buffer({
         ...rest,
+        maxAttempts: allowed - reserved || undefined,
         message: { ...message, topic, properties },
         receipt: `${origins.join()} ${receipt}`,
       })
@@ -214,7 +218,8 @@ export class Feed {
 
   /** Warns if RocketMQ allows the group too few attempts. Returns whether the group is ordered. */
   #checkGroupSettings({ settings }: Session): boolean {
-    const { topic, group, maxAttempts } = this.#request
+    const { topic, group, own } = this.#request
+    const maxAttempts = this.#request.maxAttempts + (own?.hasOnFailure === true ? 1 : 0)
     const keepsOrder = settings.subscription?.fifo ?? false
     const allowedAttempts = (this.#groupMaxAttempts =
       settings.backoffPolicy.maxAttempts || Infinity)

@@ -292,7 +292,7 @@ function buildTask(name: string, options: AnyStep, defaults: StepDefaults | unde
     timeoutMs,
     run,
     judge,
-    hasOneAttempt: (inherited) => policyWith(defaults, inherited).maxAttempts === 1,
+    findPolicy: (inherited) => policyWith(defaults, inherited),
     ...(money && { money }),
     ...(compensate && { undo }),
   }

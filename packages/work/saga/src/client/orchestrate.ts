@@ -1,5 +1,5 @@
 /** `orchestrate`: the module that runs a saga in an application. */
-import { fromContext, type AppContext, type Module } from '@settee/boot/internal'
+import { fromContext, handlerWrappersOf, type AppContext, type Module } from '@settee/boot/internal'
 import { jobLimits, orchestrateOptionNames, stepDefaultsOf } from '@settee/durable/internal'
 import type { OrchestrateOptions } from '@settee/durable/internal'
 import { badOption } from '@settee/durable/internal/core'
@@ -60,6 +60,7 @@ export function orchestrate(
       graph,
       uses: usesOf(ctx),
       stepDefaults,
+      wrappers: handlerWrappersOf(ctx),
       api: linkOf(ctx),
       connection: linkOf(ctx).caller,
       // Only a saga with a slow step or with attributes loads this.

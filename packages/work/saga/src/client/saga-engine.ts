@@ -41,7 +41,7 @@ import { findWaitWithSchema } from '../core/events.ts'
 import type { Ending, Flow, Graph, Variables, Wait } from '../core/graph.ts'
 import type { Call } from '../core/pass.ts'
 import { findReport } from '../core/report.ts'
-import { SagaLog, type Signal } from '../core/saga-log.ts'
+import { lostAttempt, SagaLog, type Signal } from '../core/saga-log.ts'
 import { readUndoneStep } from '../core/undone-step.ts'
 import { sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
@@ -134,7 +134,10 @@ class SagaEngine implements Engine {
   constructor(options: RunnerOptions, channel: AttemptChannel, sagaLog: SagaLog, input: unknown) {
     const { api, release } = options
     const [onSignals, { attempt }] = [this.#addSignals, channel]
-    this.calls = new RunningSteps(options, attempt, errors)
+    this.calls = new RunningSteps(options, attempt, errors, {
+      name: options.graph.name,
+      readInput: () => deepCopy({ input })['input'],
+    })
     this.store = new SagaStore(
       { api, channel, onSignals, afterPause: this.calls.endTimedOut },
       sagaLog,
@@ -254,7 +257,9 @@ class SagaEngine implements Engine {
       timeoutMs: action.timeoutMs,
       readUndoneStep: (hasCommitted) => readUndoneStep(this.#sagaLog, call, hasCommitted),
       release: this.#release,
-      hasOneAttempt: () => action.hasOneAttempt?.(this.#options.stepDefaults) === true,
+      findPolicy: () => action.findPolicy?.(this.#options.stepDefaults),
+      mustSucceed: this.#mustSucceed,
+      channel: this.#channel,
       describeUnrecorded: () => messageCatalog.format('saga.unrecorded'),
       notes: {
         list: () => this.store.notes.list(key),
@@ -267,6 +272,8 @@ class SagaEngine implements Engine {
       onEnd: (step, result) => this.#endStep(step, call, result),
     })
   }
+
+  readonly #mustSucceed = (): boolean => this.#sagaLog.finalKey(true) !== undefined
 
   #addNote(key: string, note: unknown): Promise<void> {
     // The delay lets the last note of a step share a save with the step's end.
@@ -305,6 +312,9 @@ class SagaEngine implements Engine {
     const { graph, stepDefaults } = this.#options
     const { earlier } = this.#sagaLog.slots.get(key)!
     const judge = (): Ending => {
+      const { shutdownReason } = this.calls
+      if (shutdownReason !== undefined && 'error' in outcome && outcome.error === shutdownReason)
+        return step.amend({ ...lostAttempt, retryMs: 0, isUncounted: true })
       const context = { now: this.#channel.entryTime, stepDefaults, classifyFailure }
       const ending = action.judge(outcome, variables, earlier, context)
       return 'error' in outcome ? step.amendFailure(ending, outcome.error) : step.amend(ending)

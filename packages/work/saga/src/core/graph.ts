@@ -3,7 +3,12 @@
  * form, without the functions, is the {@link Outline} that the checker and the console use.
  */
 import type { StepDefaults } from '@settee/durable/internal'
-import type { classifyFailure, CallResult, StepEnding } from '@settee/durable/internal/core'
+import type {
+  classifyFailure,
+  CallResult,
+  FailurePolicy,
+  StepEnding,
+} from '@settee/durable/internal/core'
 
 export type Variables = Record<string, unknown>
 
@@ -73,7 +78,7 @@ export interface Action {
   /** Only for compensations; see `decideUnrecorded`. */
   readonly ifUnrecorded?: 'compensate' | 'skip'
   /** @internal Takes the application's defaults. As a function, it is not part of the outline. */
-  readonly hasOneAttempt?: (stepDefaults: StepDefaults | undefined) => boolean
+  readonly findPolicy?: (stepDefaults: StepDefaults | undefined) => FailurePolicy
   /** @param step the `Step` that the application sees. */
   readonly run: (variables: Variables, step: never) => unknown
   /**

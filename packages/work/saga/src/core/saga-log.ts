@@ -84,7 +84,7 @@ export interface Slot {
 }
 
 export const noteSuffix = '!note'
-const lostAttempt: Ending = {
+export const lostAttempt: Ending = {
   status: 'unknown',
   error: 'the process ended while the step was running',
 }

@@ -1,5 +1,5 @@
 /** Connects the engine to an application. */
-import type { AppContext } from '@settee/boot/internal'
+import { handlerWrappersOf, type AppContext } from '@settee/boot/internal'
 import { stepDefaultsOf } from '@settee/durable/internal'
 import type { Handler } from '@settee/scheduler/internal'
 import { linkOf, HandledRun, workerOf } from '@settee/scheduler/internal/durable'
@@ -27,6 +27,7 @@ export function createHandler(
     onMistake: testHook.report && ((place, message) => testHook.report?.(ctx, place, message)),
     uses,
     stepDefaults,
+    wrappers: handlerWrappersOf(ctx),
     link,
     connection: linkOf(ctx).caller,
     runs: link,

@@ -57,7 +57,7 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
     if (instance.history.features.includes('progress'))
       await restoreProgress(instance.history, channel)
     instance.release = datedRelease
-    const steps = new StepCalls(options, channel, datedRelease)
+    const steps = new StepCalls(options, channel, datedRelease, instance)
     attempt.checkpoint = await runEngine(
       new WorkflowEngine(options, channel, instance, steps),
       channel,

@@ -24,7 +24,7 @@ import type { BranchEnding } from '../core/scope-tree.ts'
 import type { Steps } from '../core/steps.ts'
 import type { Summary } from '../core/summary.ts'
 import { badOption } from '../errors.ts'
-import { encodeValue, readSignal } from '../values.ts'
+import { decodeValue, encodeValue, readSignal } from '../values.ts'
 import { storeAttributes, usesAttributes, type AttributeSink } from './attributes.ts'
 import { completeContinuation } from './continuation.ts'
 import { beginOf, effectOfBegin, effectOfCancel } from './effects.ts'
@@ -117,6 +117,11 @@ export class Instance implements Host {
     this.#payload = this.#child?.payload ?? payload
     this.#keys = new StepKeys(this.identity)
     this.#restart()
+  }
+
+  /** Returns a copy of what the workflow's function has received. */
+  readInput(): unknown {
+    return (decodeValue(this.history.start!.value ?? this.#payload) as unknown[])[0]
   }
 
   get payloadLength(): number {

@@ -11,11 +11,18 @@ import { encodeError } from '../values.ts'
 
 const error = messageCatalog.format('workflow.interrupted')
 
-export function describeInterruption({ begin, progress }: RecordedAttempt): OutcomeEntry {
+export function describeInterruption(
+  { begin, progress }: RecordedAttempt,
+  isShutdown = false,
+): OutcomeEntry {
   const { key, failsIfInterrupted } = begin!
   const outcome = { is: 'outcome', key, status: 'unknown', error, progress } as const
   if (failsIfInterrupted !== true)
-    return { ...outcome, retryMs: 0, ...(progress !== undefined && { isUncounted: true }) }
+    return {
+      ...outcome,
+      retryMs: 0,
+      ...((isShutdown || progress !== undefined) && { isUncounted: true }),
+    }
   const cause = 'SETTEE_WORKFLOW_INTERRUPTED'
   const value = encodeError(workflowError(cause, `step "${key}" was interrupted: ${error}`))
   return { ...outcome, isHopeless: true, cause, value }

@@ -1,7 +1,6 @@
 /** Calls the steps and compensations of one attempt, and turns what they do into entries. */
 import { classifyFailure, holdBadResult, withProcessStart } from '@settee/durable/internal/core'
 import type { CallResult, Release, StepEnding, UndoneStep } from '@settee/durable/internal/core'
-import { judgeFailure } from '@settee/kit/internal'
 import { RunningSteps, writeResult } from '@settee/durable/internal/runner'
 import type {
   AttemptChannel,
@@ -11,16 +10,17 @@ import type {
   StepNotes,
 } from '@settee/durable/internal/runner'
 import { undoSuffix } from '@settee/durable/internal/text'
-import { Queue } from '@settee/kit/internal'
+import { judgeFailure, Queue } from '@settee/kit/internal'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import type { EntryData } from '../core/entries.ts'
+import type { History } from '../core/history.ts'
 import { hasSucceeded } from '../core/operation.ts'
 import { discardedProgress, findProgress } from '../core/progress.ts'
 import { workflowError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { decodeValue, encodeError, encodeValue } from '../values.ts'
 import { describeThrown } from './execution.ts'
-import type { Call } from './instance.ts'
+import type { Call, Instance } from './instance.ts'
 import { describeInterruption } from './interruptions.ts'
 
 /** An entry that a step has caused. */
@@ -58,10 +58,17 @@ export class StepCalls {
   /** The running steps, without the compensations. */
   readonly #cancellable = new Map<RunningStep, Call>()
   #nextSaveMs: number | undefined
-  #shutdownReason: Error | undefined
+  readonly #history: History
 
-  constructor(environment: Environment, channel: AttemptChannel, release: Release) {
-    this.running = new RunningSteps(environment, channel.attempt, errors)
+  constructor(
+    environment: Environment,
+    channel: AttemptChannel,
+    release: Release,
+    instance: Instance,
+  ) {
+    const owner = { name: environment.workflow.name, readInput: () => instance.readInput() }
+    this.running = new RunningSteps(environment, channel.attempt, errors, owner)
+    this.#history = instance.history
     this.#environment = environment
     this.#channel = channel
     this.#release = release
@@ -86,7 +93,9 @@ export class StepCalls {
       timeoutMs: code.timeoutMs,
       readUndoneStep: (hasCommitted) => readUndoneStep(call, hasCommitted),
       release: this.#release,
-      hasOneAttempt: () => !isUndo && this.#policyOf(call).maxAttempts === 1,
+      findPolicy: () => (isUndo ? undefined : this.#policyOf(call)),
+      mustSucceed: this.#isBound,
+      channel: this.#channel,
       describeUnrecorded: () => messageCatalog.format('workflow.unrecorded', { key }),
       returnsBarrierResult: true,
       progress: isUndo ? undefined : decodeValue(findProgress(operation)),
@@ -114,6 +123,9 @@ export class StepCalls {
     this.#nextSaveMs = this.#channel.clock.monotonic() + progressIntervalMs
   }
 
+  readonly #isBound = (): boolean =>
+    this.#history.pivots.size > 0 && this.#history.cancellation === undefined
+
   /** The function may report before `running.start` has returned. */
   #run(step: RunningStep, call: Call): unknown {
     this.#cancellable.set(step, call)
@@ -133,8 +145,7 @@ export class StepCalls {
     }
     if (text === undefined || text === findProgress(operation)) return
     operation.attempts.at(-1)!.progress = text
-    if (this.#shutdownReason !== undefined || this.running.saveAtMs !== undefined) return
-    attempt.handOver ??= (reason) => this.running.interrupt((this.#shutdownReason = reason))
+    if (this.running.shutdownReason !== undefined || this.running.saveAtMs !== undefined) return
     this.running.saveAtMs = this.#nextSaveMs ?? clock.monotonic()
     wake()
   }
@@ -180,9 +191,9 @@ export class StepCalls {
       return { is: 'outcome', key, ...ending, value }
     }
     const { error } = outcome
-    if (error !== undefined && error === this.#shutdownReason) {
+    if (error !== undefined && error === this.running.shutdownReason) {
       const attempts = isUndo ? operation.undoAttempts : operation.attempts
-      const { is, progress, value, ...ending } = describeInterruption(attempts.at(-1)!)
+      const { is, progress, value, ...ending } = describeInterruption(attempts.at(-1)!, true)
       return { is, key, ...step.amend(ending), progress, value }
     }
     if (isUndo) return this.#describeFailure(step, call, error, { status: 'unknown' })

@@ -32,7 +32,7 @@ async function start(t: TestContext, { onDisk = false } = {}) {
     },
     async statusOf(offset: number) {
       const [message] = await readAt(broker().store, group().topic, [offset], 0)
-      return (await detailOf(broker().store, message!)).groups[0]!.status
+      return (await detailOf(broker(), message!)).groups[0]!.status
     },
     receive(topic = 'orders', name = 'billing') {
       const request = { topic, group: name, tags: [], maxAttempts: 0, startsAtEnd: false }
