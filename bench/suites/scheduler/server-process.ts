@@ -47,7 +47,7 @@ reportReady(
     startTraces: () =>
       Promise.all(ctx.modules.map(async ({ instance }) => instance.timeline?.('order-42'))),
     jobCount: () => state.jobs.size,
-    openCount: () => state.firings.size,
+    openCount: () => state.openCount,
     runCount: () => state.leases.size,
     /** Needs the flag --expose-gc. */
     liveBytes() {

@@ -17,7 +17,7 @@ export const metrics = defineMetrics({
   settee_job_open_firings: { type: 'gauge', summary: 'Number of firings that have not ended.' },
   settee_job_evicted_firings: {
     type: 'gauge',
-    summary: 'Number of open firings that wait in the table, with only a stub in memory.',
+    summary: 'Number of open firings that are in the table instead of memory.',
   },
   settee_job_unreadable_firings: {
     type: 'gauge',
@@ -78,6 +78,7 @@ export const metrics = defineMetrics({
 
 export interface Measures {
   countFiring(firing: Firing): void
+  countCancelled(count: number): void
   countRun(run: ShardRun): void
 }
 
@@ -85,18 +86,15 @@ const outcomes = ['succeeded', 'dead', 'cancelled', 'replaced', 'skipped', 'miss
 
 const sizeOf = (collection: { readonly size: number }) => (): number => collection.size
 
-export function measureScheduler(
-  meter: Meter,
-  { jobs, firings, stubs, leases }: State,
-  roster: Roster,
-): Measures {
+export function measureScheduler(meter: Meter, state: State, roster: Roster): Measures {
+  const { jobs, stubs, blocks, leases } = state
   metrics.register(meter, {
     settee_job_jobs: sizeOf(jobs),
     settee_job_workers: sizeOf(roster.members),
-    settee_job_open_firings: () => firings.size + stubs.size,
-    settee_job_evicted_firings: sizeOf(stubs),
+    settee_job_open_firings: () => state.openCount,
+    settee_job_evicted_firings: () => stubs.size + blocks.openCount,
     settee_job_running: sizeOf(leases.leased),
-    settee_job_dead: sizeOf(leases.dead),
+    settee_job_dead: () => leases.dead.size + blocks.deadCount,
   })
   const counters = new Map(
     outcomes.map((outcome) => [
@@ -108,6 +106,7 @@ export function measureScheduler(
   return {
     countFiring: (firing) =>
       counters.get(isDroppedTime(firing) ? 'cancelled' : firing.phase)?.add(firing.count),
+    countCancelled: (count) => counters.get('cancelled')!.add(count),
     countRun({ phase, stop, attempts, firing }) {
       if (phase !== 'leased' || stop !== '' || attempts.length > 1 || firing.cause === 'step')
         return
@@ -118,7 +117,7 @@ export function measureScheduler(
 
 export interface EvictionMeasures {
   readonly countEvictions: (count: number) => void
-  readonly countWake: () => void
+  readonly countLoads: (count: number) => void
   readonly countFailure: (cause: 'missing' | 'damaged' | 'table') => void
 }
 
@@ -130,7 +129,7 @@ export function measureEviction(meter: Meter, countUnreadable: () => number): Ev
   const failures = { missing: bind('missing'), damaged: bind('damaged'), table: bind('table') }
   return {
     countEvictions: (count) => evictions.add(count),
-    countWake: () => loads.add(),
+    countLoads: (count) => loads.add(count),
     countFailure: (cause) => failures[cause].add(),
   }
 }

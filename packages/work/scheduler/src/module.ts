@@ -20,7 +20,7 @@ import * as v from 'valibot'
 import { incidentDelayMs } from './admin/status.ts'
 import { jobApi } from './api.ts'
 import { defaultEvictionLimits, defaultLimits, defaultHistoryLimits } from './core/limits.ts'
-import { defaultIdRetentionMs } from './core/limits.ts'
+import { defaultIdRetentionMs, defaultMaxEndedBytes } from './core/limits.ts'
 import { incidentCombiners, JobMonitor } from './admin/monitor.ts'
 import type { Admin } from './admin/routing.ts'
 import { parseJobName } from './protocol/job-name.ts'
@@ -107,7 +107,7 @@ const settings = {
     isDynamic: true,
     schema: v.pipe(v.number(), v.minValue(600_000, 'must be at least 10m')),
     summary:
-      'How long the id of a job, signal or request is known, if a caller has given it or a handler has derived it. A change applies to new ids.',
+      'How long the id of a job, signal or request is known, if a caller has given it or a handler has derived it, and how long the outcome of a job is kept. A change applies to new ids.',
   },
   'max-history-size': {
     type: 'sizeBytes',
@@ -122,7 +122,7 @@ const settings = {
     default: defaultEvictionLimits.evictAfterMs,
     isDynamic: true,
     summary:
-      'Idle time after which a waiting saga, workflow or delayed job moves from memory to a table; sooner when memory fills. 0 loads them all back. Not with the Raft journal.',
+      'Idle time after which a waiting saga or workflow, or a waiting, dead or ended job, moves from memory to a table; sooner when memory fills. 0 loads them all back. Not with the Raft journal.',
   },
   'max-evicted': {
     type: 'integer',
@@ -130,7 +130,14 @@ const settings = {
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(10_000_000)),
     summary:
-      'Maximum number of firings that wait in the table. Each takes about 60 bytes of memory, and 100 during a snapshot.',
+      'Maximum number of sagas and workflows that wait in the table, at about 60 bytes of memory each. A firing of a job counts a tenth, and four more with a key.',
+  },
+  'max-ended-size': {
+    type: 'sizeBytes',
+    default: defaultMaxEndedBytes,
+    isDynamic: true,
+    summary:
+      'Maximum size in the table of the ended firings of jobs, with their results. Beyond it, the oldest are removed before --job.id-retention has passed.',
   },
 } as const satisfies ConfigSchema
 
@@ -165,8 +172,7 @@ export const scheduler: Module = defineModule({
       const all = [...monitor.incidents(), ...engine.eviction.incidents()]
       return all.filter(({ kind }) => !hasDatabaseCause || (kind !== 'journal' && kind !== 'table'))
     }
-    const countOwnWork = () => engine.state.firings.size + engine.state.stubs.size
-    const countWork = shareCount(engine, 'openWork', countOwnWork)
+    const countWork = shareCount(engine, 'openWork', () => engine.state.openCount)
     return {
       engine,
       countRepeatable: () => ({ work: countWork() }),
@@ -275,6 +281,7 @@ function limitsOf(config: Config<typeof settings>): SchedulerLimits {
     idRetentionMs: config['id-retention'],
     maxHistoryBytes: config['max-history-size'],
     maxEvicted: config['max-evicted'],
+    maxEndedBytes: config['max-ended-size'],
     evictAfterMs: config['evict-after'],
   })
 }

@@ -199,9 +199,13 @@ function firingActions(scheduler: Scheduler): Pick<Handlers, 'cancel' | 'retry' 
   return {
     async cancel({ job, firing, dead, all, listed }, { describe }) {
       const isForOne = firing !== undefined && !dead && !all
-      if (isForOne && (await scheduler.eviction.giveUp(catalog.jobOf(job), firing))) {
-        describe({ message: `gave up firing ${firing} of job "${job}", whose row is lost` })
-        return { count: 1 }
+      const lostCount = isForOne ? await scheduler.eviction.giveUp(catalog.jobOf(job), firing) : 0
+      if (lostCount > 0) {
+        const others = lostCount > 1 ? ` and ${lostCount - 1} more` : ''
+        describe({
+          message: `gave up firing ${firing}${others} of job "${job}", whose row is lost`,
+        })
+        return { count: lostCount }
       }
       checkNotManaged(job)
       if (all === (firing !== undefined || dead)) {

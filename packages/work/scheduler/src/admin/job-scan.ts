@@ -5,6 +5,7 @@
 import type { Firing, Job } from '../core/state.ts'
 import { managerOf } from '../protocol/job-name.ts'
 import type { Scheduler } from '../server/scheduler.ts'
+import { countEvicted } from './evicted-firings.ts'
 import { statusOf, scheduleStatusOf } from './status.ts'
 import { isWorse, statuses, type Status } from '../statuses.ts'
 
@@ -86,10 +87,14 @@ export class JobScan {
       // Include the job of a saga or workflow only if it was requested by name.
       if (managerOf(job.name) && !Array.isArray(jobs)) continue
       let status: Status = 'idle'
+      let worstEvicted: Status = 'idle'
       let worstFiring: Firing | undefined
       if (job.backlog !== undefined) {
         const { lastFiringId } = state
-        this.firings.addCount('deferred', job.backlog.evictedCount)
+        for (const [evictedStatus, count] of countEvicted(state, job, now)) {
+          this.firings.addCount(evictedStatus, count)
+          if (isWorse(evictedStatus, worstEvicted)) worstEvicted = evictedStatus
+        }
         for (const firing of job.backlog.firings) {
           // Ignore firings that were created after the scan of this job began. They may be enqueued
           // faster than they are scanned, so the loop might never end.
@@ -102,7 +107,7 @@ export class JobScan {
           startSlice()
         }
       }
-      if (status === 'idle' && state.stubs.tables.has(job)) status = 'deferred'
+      if (isWorse(worstEvicted, status)) status = worstEvicted
       if (visit(job, worstFiring, now)) this.#countJob(job, worstFiring, status, now)
       if (--remainingInSlice > 0) continue
       yield

@@ -3,7 +3,7 @@
  * newest firing id and the time of each partition: `ID@TIME,ID@TIME`.
  */
 import { partitionOfFiring } from '../core/partitions/state.ts'
-import type { Job } from '../core/state.ts'
+import type { Block, Job } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Scheduler } from '../server/scheduler.ts'
@@ -18,7 +18,7 @@ export function formatListed({ lastFiringId, at }: JobScan): string {
  * firings and none is newer than the list. A firing that has died again since is left out.
  */
 export function findListedIds(
-  { state, openWork }: Scheduler,
+  { state }: Scheduler,
   job: Job,
   listed: string,
   isDeadOnly: boolean,
@@ -36,10 +36,15 @@ export function findListedIds(
         id <= lastId && (!isDeadOnly || (phase === 'dead' && endedAt <= at)),
     )
     .map(({ id }) => id)
+  const isSelected = ({ kind }: Block) => !isDeadOnly || kind === 'dead'
+  const blocks = state.blocks.byJob.get(job)?.filter(isSelected, true) ?? []
   const stubs = isDeadOnly ? undefined : state.stubs.tables.get(job)
-  if (stubs === undefined) return ids
-  // Evicted firings can only be cancelled all together.
-  const areAllListed = stubs.list(0, openWork.count(job)).every(({ id }) => id <= lastId)
-  if (areAllListed && ids.length === resident.length) return [0]
+  if (stubs === undefined && blocks.length === 0) return ids
+  // Evicted firings can only be changed all together.
+  const areAllListed =
+    !stubs?.countAfter(lastId) &&
+    blocks.every((one) => one.lastId <= lastId && (!isDeadOnly || one.at <= at))
+  const residentCount = isDeadOnly ? job.backlog!.deadCount : resident.length
+  if (areAllListed && ids.length === residentCount) return [0]
   throw jobError('SETTEE_JOB_REFUSED', messageCatalog.format('job.moreThanListed'))
 }

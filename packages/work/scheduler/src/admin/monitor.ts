@@ -6,6 +6,7 @@ import type { Incident } from '@settee/boot/internal'
 import { oneLine, several, type Timer } from '@settee/kit/internal'
 import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { stripLog } from '../core/failure-log.ts'
+import { countDead } from '../core/firings.ts'
 import { shortageOf } from '../core/limits.ts'
 import type { Firing, Job } from '../core/state.ts'
 import type { Scheduler } from '../server/scheduler.ts'
@@ -151,11 +152,11 @@ export class JobMonitor {
       const finding = byCause.get(cause)
       if (finding === undefined) return
       finding.jobCount++
-      finding.deadCount += job.backlog?.deadCount ?? 0
+      finding.deadCount += countDead(this.#scheduler.state, job)
     }
     let remainingDelayRecords = maxDelayedJobs
     yield* scan.run(this.#scheduler.state.jobs.values(), (job, worstFiring, now) => {
-      if (worstFiring === undefined && job.plan === 'timed' && job.cursor <= now) return true
+      if (job.backlog === undefined && job.plan === 'timed' && job.cursor <= now) return true
       if (worstFiring?.phase === 'dead')
         addFinding('dead', this.#causeKeyOf('dead', job), job, worstFiring)
       const problemKind = this.#findProblem(job, worstFiring, now)
@@ -170,19 +171,27 @@ export class JobMonitor {
   }
 
   #findProblem(job: Job, worstFiring: Firing | undefined, now: number): Problem | undefined {
-    const { state, limits, catalog, roster } = this.#scheduler
-    if (job.version === 0)
-      return worstFiring === undefined || worstFiring.phase === 'deferred'
-        ? undefined
-        : 'undeclared'
-    if (worstFiring !== undefined && shortageOf(state, limits, job) !== '') return 'crowded'
+    const { catalog, roster } = this.#scheduler
+    const isWaiting = worstFiring !== undefined && worstFiring.phase !== 'deferred'
+    if (job.version === 0) return isWaiting || this.#hasPacked(job) ? 'undeclared' : undefined
+    if (worstFiring !== undefined && this.#isFull(job)) return 'crowded'
     if (job.isPaused || this.#scheduler.isHeld()) return undefined
     if (catalog.unplanned.has(job)) return 'unplanned'
     if (job.cursor > now + incidentDelayMs) return 'ahead'
-    const needsWorker = job.plan === 'due' || (job.backlog?.activeCount ?? 0) > 0
+    const needsWorker =
+      job.plan === 'due' || (job.backlog?.activeCount ?? 0) > 0 || this.#hasPacked(job)
     if (needsWorker && roster.workersOf(job).length === 0) return 'unserved'
     if (this.#scheduler.findStopReason(job) !== undefined) return 'stopped'
     return job.plan === 'crowded' && job.dueAt < now - incidentDelayMs ? 'crowded' : undefined
+  }
+
+  #hasPacked(job: Job): boolean {
+    return Boolean(this.#scheduler.state.blocks.byJob.get(job)?.lines.size)
+  }
+
+  #isFull(job: Job): boolean {
+    const { state, limits, eviction } = this.#scheduler
+    return shortageOf(state, limits, job) !== '' && !eviction.blocks.canMakeRoom(job.name)
   }
 
   #causeKeyOf(problemKind: Problem, job: Job): string {

@@ -15,12 +15,13 @@ import {
   type Definition,
 } from '../core/options.ts'
 import type { Member } from '../core/roster.ts'
-import type { Firing, Job, ShardRun, State } from '../core/state.ts'
+import { isOpen, type Firing, type Job, type ShardRun, type State } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { editsOf } from '../server/catalog.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { managerOf } from '../protocol/job-name.ts'
+import { listEvicted, listEvictedIds, readEvicted } from './evicted-firings.ts'
 import { JobScan, usualDepth, type Row } from './job-scan.ts'
 import { formatListed } from './listed-firings.ts'
 import { readOptions, writeOptions } from './option-texts.ts'
@@ -144,11 +145,17 @@ async function listFirings(
   const matchesFilter = (one: Firing) => only === undefined || views.status(one) === only
   const endedFirings = allEnded.filter(matchesFilter).reverse()
   const resident = openFirings.items.filter(matchesFilter)
-  const hasDeferred = (only ?? 'deferred') === 'deferred'
-  const evicted = await listEvicted(scheduler, job, hasDeferred ? end - resident.length : 0)
-  const items = withoutRepeats([...resident, ...evicted, ...endedFirings])
-    .slice(skip, end)
-    .map((one) => views.firing(one))
+  const evictedIds = listEvictedIds(scheduler, job, end - resident.length, only)
+  const inMemory = new Map([...resident, ...endedFirings].map((one) => [one.id, one]))
+  const ids = new Set([...resident.map(({ id }) => id), ...evictedIds, ...inMemory.keys()])
+  const page = [...ids].slice(skip, end)
+  for (const one of await readEvicted(
+    scheduler,
+    job,
+    page.filter((id) => !inMemory.has(id)),
+  ))
+    inMemory.set(one.id, one)
+  const items = page.flatMap((id) => inMemory.get(id) ?? []).map((one) => views.firing(one))
   return {
     count: openFirings.count + endedFirings.length,
     openCount: openFirings.count,
@@ -171,21 +178,6 @@ function countFirings(scan: JobScan, allEnded: readonly Firing[], views: Views) 
     (one) => [one, scan.firings.of(one).count + (ended.get(one)?.length ?? 0)] as const,
   )
   return Object.fromEntries(counts.filter(([, count]) => count > 0))
-}
-
-function withoutRepeats(firings: readonly Firing[]): Firing[] {
-  return [...new Map(firings.map((one) => [one.id, one])).values()]
-}
-
-/** Returns copies of the oldest evicted firings of the job, without their payloads. */
-export async function listEvicted(
-  { state, eviction }: Scheduler,
-  job: Job,
-  limit: number,
-): Promise<Firing[]> {
-  const stubs = state.stubs.tables.get(job)?.list(0, limit) ?? []
-  const firings = await Promise.all(stubs.map((stub) => eviction.peekHead(stub)))
-  return firings.filter((one) => one !== undefined)
 }
 
 export function compareJobs(one: JobView, other: JobView): number {
@@ -292,10 +284,7 @@ export function firingQueries(
         firing: id,
         attempt,
         nextAttempt: tokens.find((token) => token > attempt) ?? null,
-        isLive:
-          (state.firings.has(id) || phase === 'deferred') &&
-          phase !== 'dead' &&
-          run?.phase !== 'done',
+        isLive: isOpen(firing) && phase !== 'dead' && run?.phase !== 'done',
         isKept: page !== undefined,
         goneCount: Math.max(firstLineIndex - from, 0),
         next: lineCount,

@@ -2,14 +2,14 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { hasPart, type TimelineEvent } from '@settee/boot/internal'
 import { several } from '@settee/kit/internal'
-import { idOfCall } from '../core/call-ids.ts'
 import { endedFiringsOf } from '../core/ended-lists.ts'
 import type { Firing, State } from '../core/state.ts'
 import { managerOf } from '../protocol/job-name.ts'
 import { readBusinessKey } from '../protocol/search-terms.ts'
 import type { Scheduler } from '../server/scheduler.ts'
+import { isRowError } from '../server/eviction/failures.ts'
 import { sliceLength } from './job-scan.ts'
-import { listEvicted } from './queries.ts'
+import { listEvicted } from './evicted-firings.ts'
 import { pageOf } from './status.ts'
 import type { Views } from './views.ts'
 
@@ -46,19 +46,21 @@ export async function timelineOf(
         )),
       ]
     : [...(await findFiringsByKey(state, key)), ...(await findEvictedByKey(scheduler, key))]
-  const events = firings.map((firing): TimelineEvent => {
-    const { id, job: name, scheduledAt, endedAt, why } = views.firing(firing)
-    const kind = firing.phase
-    return {
-      at: endedAt ?? scheduledAt,
-      kind,
-      message: messages[kind],
-      subject: `${name} #${id}`,
-      why: why?.message ?? '',
-      values: {},
-      page: pageOf(name, id),
-    }
-  })
+  const events = [...new Map(firings.map((one) => [one.id, one])).values()].map(
+    (firing): TimelineEvent => {
+      const { id, job: name, scheduledAt, endedAt, why } = views.firing(firing)
+      const kind = firing.phase
+      return {
+        at: endedAt ?? scheduledAt,
+        kind,
+        message: messages[kind],
+        subject: `${name} #${id}`,
+        why: why?.message ?? '',
+        values: {},
+        page: pageOf(name, id),
+      }
+    },
+  )
   const namedJobs = job
     ? [job]
     : state.jobs
@@ -80,19 +82,17 @@ export function describeOpenCount(count: number): Pick<TimelineEvent, 'message' 
   return { message: `a job with ${several(count, 'open firing')}`, values: { count } }
 }
 
-/** Finds an evicted firing only by its enqueue id, and only while that is remembered. */
-async function findEvictedByKey({ state, eviction }: Scheduler, key: string): Promise<Firing[]> {
-  const stubs = state.stubs.tables
-    .values()
-    .filter(({ job }) => !managerOf(job.name))
-    .flatMap((table) => {
-      const stub = table.get(idOfCall(state, table.job.name, key) ?? 0)
-      return stub === undefined ? [] : [stub]
+/** Finds a firing in the table only by its enqueue id. A lost row has an incident of its own. */
+async function findEvictedByKey({ state, jobFirings }: Scheduler, key: string): Promise<Firing[]> {
+  const firings: Firing[] = []
+  for (const job of new Set([...state.stubs.tables.keys(), ...state.blocks.byJob.keys()])) {
+    if (managerOf(job.name) || firings.length === maxTimelineFirings) continue
+    const firing = await jobFirings.find(job, key).catch((error: unknown) => {
+      if (!isRowError(error)) throw error
     })
-  const firings = await Promise.all(
-    stubs.take(maxTimelineFirings).map((stub) => eviction.peekHead(stub)),
-  )
-  return firings.filter((one) => one !== undefined)
+    if (firing !== undefined) firings.push(firing)
+  }
+  return firings
 }
 
 async function findFiringsByKey(

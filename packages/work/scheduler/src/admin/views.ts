@@ -8,11 +8,13 @@ import { stripLog } from '../core/failure-log.ts'
 import { endedFiringsOf, mayHaveDroppedEnded } from '../core/ended-lists.ts'
 import { hasSchedule, scheduleOptionNames } from '../core/options.ts'
 import { isDroppedTime, isHeldTime } from '../core/ended-lists.ts'
-import { keyOf, type Firing, type Job, type ShardRun, type State } from '../core/state.ts'
+import { countDead } from '../core/firings.ts'
+import { isOpen, keyOf, type Firing, type Job, type ShardRun, type State } from '../core/state.ts'
 import type { Timing } from '../core/timing.ts'
 import { displayTimeOf } from '../server/missed-times.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { timetableOf } from '../time/timetable.ts'
+import { countEvicted, listEvictedIds } from './evicted-firings.ts'
 import type { Row } from './job-scan.ts'
 import { writeOption } from './option-texts.ts'
 import {
@@ -24,7 +26,7 @@ import {
   medianDurationMs,
   buildReason,
 } from './status.ts'
-import { hasProblem, isWorse, type Status } from '../statuses.ts'
+import { hasProblem, isWorse, statuses, type Status } from '../statuses.ts'
 import type { JobMonitor } from './monitor.ts'
 
 export const slotCount = 60
@@ -47,7 +49,7 @@ export class Views {
 
   job(row: Row, spanMs: number): JobView {
     const { job } = row
-    const { timing, backlog, dueAt } = job
+    const { timing, dueAt } = job
     const ended = endedFiringsOf(this.#state, job)
     const whenKind = scheduleOptionNames.find((name) => timing[name])
     const after = Math.max(job.cursor, this.now)
@@ -64,7 +66,7 @@ export class Views {
       nextAt: dueAt === Infinity ? null : dueAt,
       workerCount: this.#scheduler.roster.workersOf(job).length,
       openCount: this.#scheduler.openWork.count(job),
-      deadCount: backlog?.deadCount ?? 0,
+      deadCount: countDead(this.#state, job),
       last: ended.length === 0 ? null : this.#buildMark(ended.at(-1)!),
       ...this.#timelineOf(row, ended, spanMs),
       keptSince: this.keptSince(job, ended),
@@ -82,16 +84,15 @@ export class Views {
   }
 
   firing(firing: Firing): FiringView {
-    const { id, job, cause, count, phase, scheduledAt } = firing
+    const { job, cause, count, phase, scheduledAt } = firing
     const mark = this.#buildMark(firing)
-    const isOpen = this.#state.firings.has(id) || this.#state.stubs.get(job, id) !== undefined
-    const waitedUntil = mark.startedAt ?? (isOpen ? this.now : scheduledAt)
+    const waitedUntil = mark.startedAt ?? (isOpen(firing) ? this.now : scheduledAt)
     return {
       ...mark,
       job: job.name,
       key: oneLine(keyOf(firing)),
       cause,
-      isOpen,
+      isOpen: isOpen(firing),
       why: this.#explainFiring(firing, mark.status),
       delayMs: cause === 'step' ? 0 : Math.max(waitedUntil - scheduledAt, 0),
       durationMs: Math.max((mark.endedAt ?? this.now) - (mark.startedAt ?? Infinity), 0),
@@ -149,9 +150,12 @@ export class Views {
         view.status === 'deferred' ? null : (view.endedAt ?? view.startedAt ?? view.scheduledAt)
       return { status: view.status, why: view.why, since, firing: view.id }
     }
-    const [stub] = this.#state.stubs.tables.get(job)?.list(0, 1) ?? []
-    if (stub !== undefined && !isWorse(status, 'deferred'))
-      return { status: 'deferred', why: null, since: null, firing: stub.id }
+    const counts = countEvicted(this.#state, job, this.now)
+    const evicted = statuses.find((one) => counts.has(one))
+    if (evicted !== undefined && !isWorse(status, evicted)) {
+      const [id] = listEvictedIds(this.#scheduler, job, 1, evicted)
+      return { status: evicted, why: null, since: null, firing: id ?? null }
+    }
     return {
       status,
       why: this.#explainSchedule(job, status),

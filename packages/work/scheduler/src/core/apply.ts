@@ -5,6 +5,15 @@
  */
 import type { TaskOutcome } from '@settee/kit/internal'
 import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
+import { expire } from './blocks/outcomes.ts'
+import {
+  cancelBlocks,
+  dropBlock,
+  pack,
+  retryBlocks,
+  unpack,
+  useBlocks,
+} from './blocks/transitions.ts'
 import { callName, familyCallName, idOfCall, idOfFamilyCall } from './call-ids.ts'
 import type { Content, Kind, JournalRecord } from './commands.ts'
 import { cancelStubs, evict, refill, wake } from './eviction/transitions.ts'
@@ -184,23 +193,30 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const firings = firingsOf(state, content).filter(
       ({ phase }) => phase === 'dead' || !content.isDeadOnly,
     )
-    cancelAll(state, firings, 'cancelled')
     const isForAll = content.firing === 0 && !content.isDeadOnly
-    return firings.length + (isForAll ? cancelStubs(state, state.jobs.get(content.job)) : 0)
+    const statuses = isForAll ? (['deferred', 'waiting', 'dead'] as const) : (['dead'] as const)
+    const packedCount = content.firing === 0 ? cancelBlocks(state, content.job, statuses) : 0
+    cancelAll(state, firings, 'cancelled')
+    return (
+      firings.length +
+      packedCount +
+      (isForAll ? cancelStubs(state, state.jobs.get(content.job)) : 0)
+    )
   },
 
   cancelWaiting(state, { job }) {
     const firings = firingsOf(state, { job, firing: 0 }).filter((one) =>
       ['deferred', 'waiting'].includes(jobStatusOf(one)!),
     )
+    const packedCount = cancelBlocks(state, job, ['deferred', 'waiting'])
     cancelAll(state, firings, 'cancelled')
-    return firings.length + cancelStubs(state, state.jobs.get(job))
+    return firings.length + packedCount + cancelStubs(state, state.jobs.get(job))
   },
 
   retry(state, content) {
     const firings = firingsOf(state, content).filter(({ phase }) => phase === 'dead')
     for (const firing of firings) fire(state, firing, true)
-    return firings.length
+    return firings.length + (content.firing === 0 ? retryBlocks(state, content.job) : 0)
   },
 
   split(state, { run: id, homes }) {
@@ -315,6 +331,11 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   evict,
   wake,
   refill,
+  useBlocks,
+  pack,
+  unpack,
+  dropBlock,
+  expire,
   identify,
   layout: adoptLayout,
   receive,

@@ -7,7 +7,8 @@
  * with `callSibling`, and a lookup also considers what `call` has stored for the family.
  */
 import { familyOf, parseJobName } from '../protocol/job-name.ts'
-import type { State, Stub } from './state.ts'
+import { hashCallName } from './eviction/name-index.ts'
+import type { Job, State, Stub } from './state.ts'
 
 /** Several layers ask for the name of one call. With the same string, it is hashed only once. */
 const lastCall = { job: '', key: '', name: '/' }
@@ -68,6 +69,13 @@ export function idOfFamilyCall(
 export function findDurableStub({ stubs }: State, job: string, key: string): Stub | undefined {
   if (stubs.size === 0) return undefined
   return stubs.find(familyCallName(job, key), parseJobName(job).isSibling ? job : undefined)
+}
+
+/** The stubs of an ordinary job have no index, so this reads them all. */
+export function findOrdinaryStub({ stubs }: State, job: Job, key: string): Stub | undefined {
+  const hash = hashCallName(familyCallName(job.name, key))
+  const pages = stubs.tables.get(job)?.pages.values()
+  return pages?.map((page) => page.findByHash(hash)).find((stub) => stub !== undefined)
 }
 
 /**

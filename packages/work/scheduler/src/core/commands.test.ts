@@ -5,6 +5,7 @@ import { applyRecord } from './apply.ts'
 import { journalRecord, timing } from './commands.ts'
 import { defaultTiming } from './options.ts'
 import { causes, endings, firingPhases, State, stops } from './state.ts'
+import { goldenBlockCommands } from '../../test/support/core/block-commands.ts'
 import { contentOf } from '../../test/support/core/content.ts'
 import { Core, liveDurably, liveFully, liveResharded } from '../../test/support/core/core.ts'
 import { liveEvicted } from '../../test/support/core/evicted.ts'
@@ -77,13 +78,14 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
       [hex, last.get(kind)],
     )
   }
-  for (const [command, hex] of goldenPartitionCommands) {
+  const otherCommands = [...goldenPartitionCommands, ...goldenBlockCommands]
+  for (const [command, hex] of otherCommands) {
     const [writer, record] = [new ByteWriter(), { at: 0, steadyMs: 0, commands: [command] }]
     journalRecord.write(writer, record)
     assert.deepEqual([Buffer.from(writer.bytes()).toString('hex'), read(hex)], [hex, record])
   }
   // `withIds` is part of the record of `keepIds`.
-  const kindCount = Object.keys(goldenRecords).length + goldenPartitionCommands.length + 1
+  const kindCount = Object.keys(goldenRecords).length + otherCommands.length + 1
   const newer = kindCount.toString(16).padStart(2, '0')
   assert.throws(() => read(`000001${newer}`), { code: 'SETTEE_FIELD_FORMAT' })
 })

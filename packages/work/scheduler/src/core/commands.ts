@@ -18,6 +18,7 @@ import {
 import { checkpoint } from '../protocol/durable.ts'
 import { keying } from '../protocol/keys.ts'
 import { payloadText } from '../protocol/payload-field.ts'
+import { blockCommandFields } from './blocks/commands.ts'
 import { evictionCommandFields } from './eviction/commands.ts'
 import { eraseFields } from './erase.ts'
 import { historyCommandFields, prepareRunFields } from '../histories/core/commands.ts'
@@ -143,6 +144,7 @@ const fields = {
   holdLimits: holderFields,
   useQuota: quotaUseFields,
   pruneQuotas: struct({}),
+  ...blockCommandFields,
 }
 
 export type Kind = Exclude<keyof typeof fields, 'withIds'>

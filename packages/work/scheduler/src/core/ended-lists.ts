@@ -6,6 +6,7 @@
 import { keepSearchTerms } from '../protocol/search-terms.ts'
 import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
 import { isWorkflowJob } from '../protocol/job-name.ts'
+import { addOutcome, keepsOutcome, removeOutcomesOfJob } from './blocks/outcomes.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { isWorkflow, overheadBytes } from '../histories/core/history.ts'
 import { indexDurable, lengthOf, unindexDurable } from './history.ts'
@@ -50,11 +51,20 @@ export function addToEnded(state: State, firing: Firing): void {
   if (firing.results.length > 0) firing.results = []
   firing.trace = keepSearchTerms(firing.trace)
   if (firing.cause === 'time' || firing.cause === 'step') for (const run of runs) run.result = ''
-  entries.push(firing)
+  const isOutcome = keepsOutcome(state, firing)
+  if (isOutcome) addOutcome(state, firing)
+  entries.push(isOutcome ? withoutResults(firing) : firing)
   if (hasOwnList && firing.history !== undefined) return trimBySize(state, entries)
   const maxRuns = hasOwnList ? Math.min(runBudget / ended.size, maxListLength) : sharedListLength
   const maxLength = maxRuns / Math.max(runs.length, 1)
   trimByLength(state, entries, Math.max(maxLength, minListLength))
+}
+
+function withoutResults(firing: Firing): Firing {
+  if (firing.runs.every(({ result }) => result === '')) return firing
+  const copy = { ...firing }
+  copy.runs = firing.runs.map((run) => ({ ...run, firing: copy, result: '' }))
+  return copy
 }
 
 /** Held times gather at the start of the list. Each stays until the firing that resolves it leaves. */
@@ -177,6 +187,7 @@ export function removeEndedOfJob(state: State, job: Job): void {
   const { ended } = state
   for (const firing of endedFiringsOf(state, job)) unindexDurable(state, firing)
   ended.delete(job.name)
+  removeOutcomesOfJob(state, job)
   const remainingFirings = ended.get(sharedList)?.filter((one) => one.job !== job)
   if (remainingFirings !== undefined) ended.set(sharedList, remainingFirings)
 }

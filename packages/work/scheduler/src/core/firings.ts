@@ -68,10 +68,11 @@ export function addOpenFiring(state: State, firing: Firing): Firing {
   const backlog = (firing.job.backlog ??= new Backlog())
   state.firings.set(firing.id, firing)
   backlog.firings.add(firing)
+  backlog.byKey?.set(firing.key, firing)
   indexDurable(state, firing)
   indexAttributes(state, firing, 'add')
   adjustSize(state, firing, 1)
-  adjustBacklogCounts(firing, 1)
+  adjustBacklogCounts(state, firing, 1)
   return firing
 }
 
@@ -103,8 +104,9 @@ export function fire(state: State, firing: Firing, mustQueue = false): void {
     const liveFirings = [...backlog!.live].sort((one, other) => one.id - other.id)
     cancelAll(state, liveFirings, 'replaced')
   }
-  if (backlog!.queued === undefined && canActivate(firing.job)) return activate(state, firing)
-  setPhase(firing, 'queued')
+  if (backlog!.queued === undefined && canActivate(state, firing.job, firing.id))
+    return activate(state, firing)
+  setPhase(state, firing, 'queued')
   activateQueued(state, firing.job)
 }
 
@@ -112,23 +114,35 @@ export function fire(state: State, firing: Firing, mustQueue = false): void {
 export function activateQueued(state: State, job: Job): void {
   const queued = job.backlog?.queued
   if (queued === undefined) return
-  while (queued.length > 0 && canActivate(job)) {
+  while (queued.length > 0 && canActivate(state, job, queued.minKey)) {
     const firing = queued.pop()!
     if (firing.phase === 'queued') activate(state, firing)
   }
 }
 
-function canActivate({ version, policy, backlog }: Job): boolean {
+/** Counts the dead firings of the job, in memory and in blocks. */
+export function countDead({ blocks }: State, job: Job): number {
+  return (job.backlog?.deadCount ?? 0) + (blocks.byJob.get(job)?.counts.dead ?? 0)
+}
+
+/** Whether the options of the job can make a due firing wait for earlier ones. */
+export function activatesInOrder({ policy }: Job): boolean {
+  return policy.overlap !== 'beside' || policy.shards !== 1
+}
+
+function canActivate({ blocks }: State, job: Job, id: number): boolean {
+  const { version, policy, backlog } = job
   const shardCountLimit = policy.shards === 'all' ? maxShards : policy.shards
   if (shardCountLimit > 1 && shardCountLimit * backlog!.activeCount >= maxActiveShards) return false
-  return version > 0 && (policy.overlap === 'beside' || backlog!.activeCount === 0)
+  if (version === 0 || (policy.overlap !== 'beside' && backlog!.activeCount > 0)) return false
+  return !activatesInOrder(job) || id < (blocks.byJob.get(job)?.firstWaitingId ?? Infinity)
 }
 
 function activate(state: State, firing: Firing): void {
   const { policy } = firing.job
   if (policy.schedule !== undefined) return enqueueForSchedule(state, firing)
   const shards = failureOf(firing) === undefined ? policy.shards : 1
-  setPhase(firing, 'active')
+  setPhase(state, firing, 'active')
   if (firing.runs.length > 0) reviveDeadRuns(state, firing)
   else makeRuns(state, firing, shards === 'all' ? 0 : shards, emptyList)
 }
@@ -224,7 +238,7 @@ export function endFiringIfDone(state: State, firing: Firing): void {
 function suspend(state: State, firing: Firing): void {
   if (isOver(firing)) reportEnd(state, firing)
   firing.runs = emptyList
-  setPhase(firing, 'deferred')
+  setPhase(state, firing, 'deferred')
   if (hasUnseenSignal(firing.history!)) fire(state, firing)
   else state.notifyFiring(firing)
 }
@@ -266,7 +280,7 @@ function fireNext(state: State, firing: Firing): void {
 }
 
 function markDead(state: State, firing: Firing): void {
-  setPhase(firing, 'dead')
+  setPhase(state, firing, 'dead')
   if (firing.job.policy.hasOnFailure && failureOf(firing) === undefined)
     fireFollowUp(state, firing, firing.job, buildFailureCall(firing))
 }
@@ -300,11 +314,21 @@ export function removeOpenFiring(state: State, firing: Firing): void {
   adjustSize(state, firing, -1)
   state.firings.delete(firing.id)
   job.backlog!.firings.delete(firing)
+  if (job.backlog!.byKey?.get(firing.key) === firing) job.backlog!.byKey.delete(firing.key)
   if (job.backlog!.firings.size + job.backlog!.evictedCount === 0) job.backlog = undefined
 }
 
+/** Removes a firing that a block has taken. None of its runs is leased. */
+export function removePackedFiring(state: State, firing: Firing): void {
+  adjustBacklogCounts(state, firing, -1)
+  removeOpenFiring(state, firing)
+  for (const run of firing.runs) if (run.phase !== 'done') dropRun(state, run)
+  // Stale entries of the dispatcher's heaps may keep the object for long.
+  Object.assign(firing, { payload: '', trace: '', results: emptyList })
+}
+
 function closeFiring(state: State, firing: Firing, phase: FiringPhase): void {
-  setPhase(firing, phase)
+  setPhase(state, firing, phase)
   removeOpenFiring(state, firing)
   indexAttributes(state, firing, 'remove')
   if (isWorkflow(firing)) retireWorkflow(state, firing)
@@ -316,34 +340,46 @@ function isLive({ phase }: Firing): boolean {
   return phase === 'queued' || phase === 'active'
 }
 
-function setPhase(firing: Firing, phase: FiringPhase): void {
-  adjustBacklogCounts(firing, -1)
+function setPhase(state: State, firing: Firing, phase: FiringPhase): void {
+  adjustBacklogCounts(state, firing, -1)
   firing.phase = phase
-  adjustBacklogCounts(firing, 1)
+  adjustBacklogCounts(state, firing, 1)
 }
 
-function adjustBacklogCounts(firing: Firing, sign: 1 | -1): void {
+function adjustBacklogCounts(state: State, firing: Firing, sign: 1 | -1): void {
   const backlog = firing.job.backlog!
   if (firing.phase === 'queued' && sign === 1)
     (backlog.queued ??= new MinHeap()).push(firing.id, firing)
   if (firing.phase === 'queued') backlog.queuedCount += sign
   if (firing.phase === 'active') backlog.activeCount += sign
-  if (firing.phase === 'dead') backlog.deadCount += sign
+  if (firing.phase === 'dead') {
+    const sizeBytes = firing.history === undefined ? sign * sizeOf(firing) : 0
+    backlog.deadCount += sign
+    backlog.deadBytes += sizeBytes
+    state.deadBytes += sizeBytes
+  }
   if (isLive(firing)) backlog.live?.[sign === 1 ? 'add' : 'delete'](firing)
   if (firing.cause === 'time' && isLive(firing)) backlog.timedCount += sign
 }
 
-/** Adds or subtracts the size of a firing. A character counts as one byte. */
+/** Adds or subtracts the size of a firing. */
 function adjustSize(state: State, firing: Firing, sign: 1 | -1): void {
-  const { job, trace, results, history } = firing
+  const { job, history } = firing
   if (history !== undefined && history.problemJson !== '')
     state.blocked[sign === 1 ? 'add' : 'delete'](firing)
   if (isWorkflow(firing)) {
     historyStateOf(state).sizeBytes += sign * sizeOfWorkflow(firing)
     return
   }
+  const sizeBytes = sign * sizeOf(firing)
+  state.sizeBytes += sizeBytes
+  job.backlog!.sizeBytes += sizeBytes
+}
+
+/** A character counts as one byte. */
+export function sizeOf(firing: Firing): number {
+  const { trace, results } = firing
   let sizeBytes = payloadLengthOf(firing) + trace.length + lengthOf(firing)
   for (const result of results) sizeBytes += result.length
-  state.sizeBytes += sign * sizeBytes
-  job.backlog!.sizeBytes += sign * sizeBytes
+  return sizeBytes
 }

@@ -54,6 +54,9 @@ const commandsWithoutRuns = new Set<Kind>([
   'holdLimits',
   'useQuota',
   'pruneQuotas',
+  'useBlocks',
+  'pack',
+  'expire',
 ])
 
 export class Forecast {

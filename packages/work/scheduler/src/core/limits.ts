@@ -1,8 +1,9 @@
 /**
  * Limits on open work. At a limit, enqueues are refused and due times wait; nothing is dropped.
- * Evicted firings count only towards `maxEvicted`.
+ * Evicted firings count only towards `maxEvicted`, and dead ones have room of their own.
  */
 import { defaultMaxDisplacedIds, describeIdShortage } from '@settee/kit/internal'
+import { sizeOf } from './firings.ts'
 import type { Job, State } from './state.ts'
 
 export interface Limits {
@@ -25,8 +26,10 @@ export interface Limits {
   readonly maxHistoryBytes?: number
   /** The maximum number of signals in one workflow history that no attempt has seen. */
   readonly maxUnseenSignals?: number
-  /** The maximum number of evicted firings. Further ones stay in memory. */
+  /** The memory for evicted firings, as a number of stubs. Further ones stay in memory. */
   readonly maxEvicted?: number
+  /** The maximum size of the blocks of ended firings. Beyond it, the oldest are removed. */
+  readonly maxEndedBytes?: number
   /** A deferred firing is evicted after this idle time. With 0, all evicted work is loaded back. */
   readonly evictAfterMs?: number
 }
@@ -41,6 +44,8 @@ export const defaultHistoryLimits = { maxHistoryBytes: 256 * 2 ** 20, maxUnseenS
 
 export const defaultIdRetentionMs = 72 * 3_600_000
 
+export const defaultMaxEndedBytes = 2 ** 31
+
 export const defaultEvictionLimits = { maxEvicted: 5_000_000, evictAfterMs: 60_000 }
 
 /** Returns why the job cannot accept another firing, or an empty string if it can. */
@@ -53,32 +58,72 @@ export function shortageOf(state: State, limits: Limits, job: Job): string {
     job.policy.next.length === 0
       ? [job]
       : [...withFollowUpJobs([job.name], findJob)].flatMap((name) => findJob(name) ?? [])
-  for (const { name, backlog, policy } of affectedJobs) {
+  for (const one of affectedJobs) {
+    const { name, backlog, policy } = one
     // A job without open firings may always fire, even if other jobs have reached the total limit.
     if (backlog === undefined || backlog.firings.size === 0) continue
-    const count = backlog.firings.size
-    const runCount = policy.shards === 'all' ? count : count * policy.shards
-    if (4 * runCount >= maxOpen || 4 * backlog.sizeBytes >= maxOpenBytes) {
-      return `job "${name}" has ${count} open firings with ${backlog.sizeBytes} bytes, which is the limit for one job${describeEvictedLimit(state, limits)}`
-    }
+    const { deadCount, deadBytes } = backlog
+    const shards = policy.shards === 'all' ? 1 : policy.shards
+    if (2 * deadCount * shards >= maxOpen || 2 * deadBytes >= maxOpenBytes)
+      return `job "${name}" has ${deadCount} dead firings with ${deadBytes} bytes in memory, which is the limit until they are retried or cancelled${describeEvictedLimit(state, limits)}`
+    const count = backlog.firings.size - deadCount
+    if (count === 0) continue
+    if (4 * count * shards >= maxOpen || !waitsWithin(state, one, maxOpenBytes / 4))
+      return `job "${name}" has ${count} open firings with ${backlog.sizeBytes - deadBytes} bytes, which is the limit for one job${describeEvictedLimit(state, limits)}`
     const shortage = totalShortageOf(state, limits)
     if (shortage !== '') return shortage
   }
   return ''
 }
 
-/** Like {@link shortageOf}, for all jobs together. */
+/** Whether the job's firings in memory that are neither dead nor running are smaller than this. */
+function waitsWithin({ leases }: State, job: Job, maxBytes: number): boolean {
+  let sizeBytes = job.backlog!.sizeBytes - job.backlog!.deadBytes
+  if (sizeBytes < maxBytes) return true
+  for (const { firing, shard } of leases.leased)
+    if (firing.job === job && shard === 0 && !firing.history) sizeBytes -= sizeOf(firing)
+  return sizeBytes < maxBytes
+}
+
+/** Like {@link shortageOf}, for all jobs together. Dead firings may add half of each limit. */
 export function totalShortageOf(state: State, limits: Limits): string {
-  const { firings, leases, sizeBytes } = state
-  if (Math.max(firings.size, leases.size) < limits.maxOpen && sizeBytes < limits.maxOpenBytes)
-    return ''
+  const { firings, leases, sizeBytes, deadBytes } = state
+  const { maxOpen, maxOpenBytes } = limits
+  const count = Math.max(firings.size, leases.size) - Math.min(leases.dead.size, maxOpen / 2)
+  if (count < maxOpen && sizeBytes - Math.min(deadBytes, maxOpenBytes / 2) < maxOpenBytes) return ''
   return `there are ${firings.size} open firings with ${sizeBytes} bytes, which is the limit${describeEvictedLimit(state, limits)}`
 }
 
+/** The memory that each takes, in stubs. */
+const weights = { packedFiring: 0.1, block: 10, key: 4 }
+
+/** Whether more firings may be evicted. */
+export function hasRoomInTable({ stubs, blocks }: State, { maxEvicted = 0 }: Limits): boolean {
+  let size = stubs.size + weights.packedFiring * blocks.openCount
+  size += weights.block * (blocks.byWrite.size - blocks.ended.size)
+  for (const { keys, backlog } of blocks.openCount > 0 ? blocks.byJob.keys() : [])
+    size += weights.key * Math.min(keys?.byKey.size ?? 0, backlog?.evictedCount ?? 0)
+  return size < maxEvicted
+}
+
 /** Returns the end of a sentence about a limit, if that is reached because eviction has stopped. */
-export function describeEvictedLimit({ stubs }: State, { maxEvicted = Infinity }: Limits): string {
-  if (stubs.size === 0 || stubs.size < maxEvicted) return ''
-  return ` (and ${stubs.size} more are in the table, which is the limit of --job.max-evicted)`
+export function describeEvictedLimit(state: State, limits: Limits): string {
+  const count = state.stubs.size + state.blocks.openCount
+  if (count === 0 || hasRoomInTable(state, { maxEvicted: Infinity, ...limits })) return ''
+  return ` (and ${count} more are in the table, which is the limit of --job.max-evicted)`
+}
+
+/** Whether firings of the job's blocks may come into memory, and leave room for new ones. */
+export function hasRoomToUnpack(state: State, limits: Limits, job: Job): boolean {
+  const { maxOpen, maxOpenBytes, evictAfterMs } = limits
+  const { firings, deadCount } = job.backlog!
+  if (evictAfterMs === 0) return shortageOf(state, limits, job) === ''
+  if (
+    2 * state.firings.size > maxOpen ||
+    4 * (state.sizeBytes - state.deadBytes) > 3 * maxOpenBytes
+  )
+    return false
+  return 8 * (firings.size - deadCount) < maxOpen && waitsWithin(state, job, maxOpenBytes / 8)
 }
 
 /** Whether idle firings should be evicted early, well before a job reaches a limit. */

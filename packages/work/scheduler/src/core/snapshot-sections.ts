@@ -3,6 +3,7 @@ import { refuseUnknownKind } from '@settee/kit/internal'
 import { list, text } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { attributeSection } from './attributes.ts'
+import { blockSection } from './blocks/snapshot.ts'
 import { keySection } from './keys.ts'
 import { holderSection } from './permits/stored-holders.ts'
 import { quotaSection } from './permits/stored-quotas.ts'
@@ -18,6 +19,7 @@ export interface SnapshotSection {
 /** The names are stored. @format */
 const sections: Readonly<Record<string, SnapshotSection>> = {
   attributes: attributeSection,
+  blocks: blockSection,
   claims: claimSection,
   holders: holderSection,
   ids: {

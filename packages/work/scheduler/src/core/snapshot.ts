@@ -3,13 +3,11 @@
  * Then follow the parts for workflow histories (since version 2), evicted firings (3) and partitions (4),
  * each only if its flag is set, the parts of snapshot-sections.ts (5), and the reports.
  */
-import { taskPhases } from '@settee/kit/internal'
 import {
   bytes,
   flag,
   formatVersion,
   list,
-  oneOf,
   optional,
   struct,
   text,
@@ -18,11 +16,11 @@ import {
 } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { storedSignals } from '../protocol/durable.ts'
-import { payloadText } from '../protocol/payload-field.ts'
 import { specFields } from './commands.ts'
 import { readStubs, refersToRows, writeStubs } from './eviction/snapshot.ts'
 import { addRows, storedRows, withoutRows } from './eviction/stored-rows.ts'
-import { makeFiring, makeRun, addOpenFiring } from './firings.ts'
+import { firingFields, readFiring } from './firing-fields.ts'
+import { addOpenFiring } from './firings.ts'
 import { isWorkflow } from '../histories/core/history.ts'
 import {
   readWorkflowFiring,
@@ -33,17 +31,7 @@ import {
 import { indexDurable } from './history.ts'
 import { readPartition, writePartition } from './partitions/snapshot.ts'
 import { readSections, writeSections } from './snapshot-sections.ts'
-import {
-  type WorkflowFields,
-  type History,
-  causes,
-  endings,
-  firingPhases,
-  stops,
-  type Firing,
-  type Job,
-  type State,
-} from './state.ts'
+import { type WorkflowFields, type History, type Firing, type Job, type State } from './state.ts'
 
 const newestVersion = 5
 const format = formatVersion('the snapshot of the scheduler', newestVersion)
@@ -57,24 +45,9 @@ const counters = struct({
 })
 const calendars = list(struct({ name: text, except: list(text) }))
 const recentCalls = list(bytes)
-const stop = oneOf(stops)
 // prettier-ignore
 const jobFields = struct({
   id: uint, name: text, version: uint, ...specFields, isPaused: flag, cursor: uint, firedAt: uint,
-})
-// prettier-ignore
-const attempt = struct({
-  token: uint, worker: text, startedAt: uint, endedAt: uint, ending: oneOf(endings), reason: text, traceId: text,
-})
-// prettier-ignore
-const run = struct({
-  offset: uint, phase: oneOf(taskPhases), attempt: uint, token: uint, dueMs: uint, consumer: text, graceMs: uint,
-  reason: text, shard: uint, shardCount: uint, home: text, stop, result: payloadText, attempts: list(attempt),
-})
-// prettier-ignore
-const firingFields = struct({
-  id: uint, cause: oneOf(causes), key: text, scheduledAt: uint, priority: uint, payload: payloadText, results: list(payloadText),
-  trace: text, phase: oneOf(firingPhases), stop, endedAt: uint, count: uint, runs: list(run),
 })
 // prettier-ignore
 const history = struct<Omit<History, keyof WorkflowFields | 'rows'>>({
@@ -150,15 +123,7 @@ function createBodyCodec(state: State, hasWorkflows: boolean, hasRows: boolean) 
     },
     read(reader) {
       const job = state.jobs.get(text.read(reader))!
-      const fields = firingFields.read(reader)
-      const one = makeFiring(fields.id, job, fields.cause, fields.scheduledAt)
-      const runs = fields.runs.map((storedRun) =>
-        Object.assign(
-          makeRun(storedRun.offset, one, storedRun.shard, storedRun.shardCount, storedRun.home),
-          storedRun,
-        ),
-      )
-      Object.assign(one, fields, { runs })
+      const one = readFiring(reader, job)
       if (hasWorkflows && flag.read(reader)) readWorkflowFiring(reader, one)
       else if (one.history !== undefined) Object.assign(one.history, history.read(reader))
       const stored = hasRows ? rows.read(reader) : undefined

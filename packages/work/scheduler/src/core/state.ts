@@ -12,6 +12,8 @@ import type { StoredSignal } from '../protocol/durable.ts'
 import { parseJobName } from '../protocol/job-name.ts'
 import { outcomeKinds } from '../protocol/worker-api.ts'
 import type { AttributeIndex } from './attribute-index.ts'
+import type { BlockOf } from './blocks/block.ts'
+import { Blocks } from './blocks/blocks.ts'
 import type { RowRef, StubOf } from './eviction/stub-page.ts'
 import { Stubs } from './eviction/stubs.ts'
 import { KeptIds } from './kept-ids.ts'
@@ -76,11 +78,12 @@ export interface Job {
 }
 
 export type Stub = StubOf<Job>
+export type Block = BlockOf<Job>
 
 export class Backlog {
   /** The open firings that are in memory. */
   readonly firings = new Set<Firing>()
-  /** The number of other open firings, which are all deferred. */
+  /** The number of other open firings, which are stubs or in blocks. */
   evictedCount = 0
   /** Ordered by id, and may contain firings that are no longer queued. Created on first use. */
   queued: MinHeap<Firing> | undefined
@@ -95,6 +98,15 @@ export class Backlog {
   /** The number of scheduled firings that are queued or active. */
   timedCount = 0
   sizeBytes = 0
+  /** The part of `sizeBytes` that belongs to dead firings. */
+  deadBytes = 0
+  /** The firings by their enqueue id. Created on first use, and not stored. */
+  byKey: Map<string, Firing> | undefined
+
+  findByKey(key: string): Firing | undefined {
+    this.byKey ??= new Map(this.firings.values().map((one) => [one.key, one]))
+    return key === '' ? undefined : this.byKey.get(key)
+  }
 }
 
 /** The head row, and how much of the history only the rows have. They always have the payload. */
@@ -217,6 +229,9 @@ export interface StateListener {
   onEntries?(firing: Firing, entries: readonly string[]): void
   /** An evicted firing has a delivery. Without an id, all of the job's were cancelled. */
   onStub?(job: Job, id?: number): void
+  /** The firings of the job's blocks were retried, or this many were cancelled. */
+  onBlocks?(job: Job, cancelledCount: number): void
+  onBlockRemoved?(block: Block): void
   /** The outbox has a new message to the firing with this `callName`. */
   onMessage?(name: string): void
   /** The partitions have a new layout. */
@@ -262,6 +277,7 @@ export class State {
   /** The open firings that are in memory, by id. */
   readonly firings = new Map<number, Firing>()
   readonly stubs = new Stubs<Job>()
+  readonly blocks = new Blocks<Job, Firing>()
   readonly leases = new Leases<ShardRun>()
   readonly recentCalls: InternalRecentIds
   readonly keptIds = new KeptIds()
@@ -290,6 +306,7 @@ export class State {
   lastFiringId = 0
   lastRunId = 0
   sizeBytes = 0
+  deadBytes = 0
   /** The wall time and steady time of the last command. */
   at = 0
   steadyMs = 0
@@ -298,6 +315,11 @@ export class State {
 
   constructor(rememberedCalls = recentCallCount) {
     this.recentCalls = new InternalRecentIds(rememberedCalls)
+  }
+
+  /** The number of open firings, in memory and in the table. */
+  get openCount(): number {
+    return this.firings.size + this.stubs.size + this.blocks.openCount
   }
 
   notify<Event extends keyof Events>(event: Event, ...args: Parameters<Events[Event]>): void {
@@ -356,6 +378,11 @@ export function keyOf({ key, scheduledAt }: Firing): string {
   if (lastTime.at !== scheduledAt)
     lastTime = { at: scheduledAt, text: new Date(scheduledAt).toISOString() }
   return lastTime.text
+}
+
+/** Also for a copy of an evicted firing. */
+export function isOpen({ phase }: Firing): boolean {
+  return phase === 'deferred' || phase === 'queued' || phase === 'active' || phase === 'dead'
 }
 
 export function hasSucceeded(run: ShardRun): boolean {

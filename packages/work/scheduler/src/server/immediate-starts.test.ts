@@ -43,7 +43,8 @@ it('nothing shows an enqueue before its flush, and a crash removes it with its s
   const { scheduler } = cluster
   scheduler.enqueue(call).catch(() => {})
   scheduler.writer.flush()
-  assert.equal(scheduler.writer.pendingCount, 2)
+  // The first enqueue of a journal also writes `useBlocks`.
+  assert.equal(scheduler.writer.pendingCount, 3)
   assert.equal(scheduler.receipts.check(call), 'stored')
   assert.equal(scheduler.state.firings.size, 0)
   await cluster.restart()

@@ -14,7 +14,7 @@ interface Dependencies extends Pick<
 > {
   readonly mayStartWork: boolean
   readonly forecast: Forecast
-  readonly eviction: Pick<Eviction, 'isLoaded'>
+  readonly eviction: Pick<Eviction, 'mayStart'>
 }
 
 /** A larger text needs a record of its own. */
@@ -66,7 +66,7 @@ export class ImmediateStarts {
     if (!this.#scheduler.mayStartWork || lengthOf(trigger) > maxTextLength) return undefined
     dispatcher.admitReady(this.#scheduler.now, this.#scheduler.steadyMs)
     const run = forecast.findRun(trigger)
-    return run && eviction.isLoaded(run.firing) ? run : undefined
+    return run && eviction.mayStart(run.firing) ? run : undefined
   }
 }
 

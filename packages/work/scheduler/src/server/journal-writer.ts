@@ -7,6 +7,7 @@
 import type { Done, Replica } from '@settee/journal/internal'
 import type { SetteeError } from '@settee/kit/internal'
 import type { Command, Content, Decide, Kind, JournalRecord } from '../core/commands.ts'
+import { blockCommandFields } from '../core/blocks/commands.ts'
 import { evictionCommandFields } from '../core/eviction/commands.ts'
 import type { Forecast, PendingRecord } from '../core/forecast.ts'
 import { historyCommandFields } from '../histories/core/commands.ts'
@@ -249,7 +250,9 @@ export class JournalWriter {
 const ignoredResult: Waiter = { resolve() {}, reject() {} }
 
 const historyKinds = new Set(
-  [historyCommandFields, evictionCommandFields, partitionCommandFields].flatMap(Object.keys),
+  [historyCommandFields, evictionCommandFields, blockCommandFields, partitionCommandFields].flatMap(
+    Object.keys,
+  ),
 )
 
 /** Returns 0 for a command that has no text of unlimited length. */

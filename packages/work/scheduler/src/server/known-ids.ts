@@ -4,6 +4,7 @@
  *
  *     the recent ids   every id, for ten minutes or more; see core/call-ids.ts
  *     the kept ids     those with a stamp, with their content hash; see core/kept-ids.ts
+ *     open firings     those of ordinary jobs, in memory or in blocks
  *     the archive      those of sagas and workflows
  */
 import { defaultMaxDisplacedIds, isSameContent } from '@settee/kit/internal'
@@ -21,12 +22,14 @@ import { parseMark } from '../protocol/marked-text.ts'
 import { createRefusal } from '../protocol/refusals.ts'
 import type { Stamp } from '../protocol/stamp.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
+import type { Eviction } from './eviction/eviction.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
 interface Dependencies extends Pick<
   SchedulerCore,
   'state' | 'limits' | 'writer' | 'now' | 'steadyMs'
 > {
+  readonly eviction: Pick<Eviction, 'blocks'>
   readonly hasFormatVersion: (version: number) => boolean
 }
 
@@ -60,7 +63,9 @@ export class KnownIds {
     if (stamp === undefined || this.#mayReuseId(call)) return undefined
     const name = callName(job, id)
     if (!parseJobName(job).isDurable)
-      return idOfCall(state, job, id) === undefined ? this.judge(name, stamp) : undefined
+      return idOfCall(state, job, id) === undefined
+        ? (this.judge(name, stamp) ?? this.#recallOpen(call))
+        : undefined
     if (!this.#lookups.has(name)) {
       const known = this.#isInMemory(job, id) ? undefined : this.judge(name, stamp)
       if (known !== undefined) return known
@@ -139,6 +144,16 @@ export class KnownIds {
     const count = state.keptIds.countAt(steadyMs)
     const message = `${count} ids of jobs, starts and signals are kept to detect duplicates, and new ones are refused at ${maxDisplacedIds}; ${remedy}`
     return { count, message }
+  }
+
+  /** A firing may be open for longer than its id is kept, and a generated id is not kept at all. */
+  #recallOpen({ job: name, id, payload }: Call): ReturnType<KnownIds['recall']> {
+    const { state, eviction, steadyMs } = this.#scheduler
+    const job = state.jobs.get(name)
+    const found = job?.backlog && eviction.blocks.finder.findById(job, id, steadyMs)
+    const compare = (firing: Firing | undefined): Repetition | undefined =>
+      firing && (firing.payload === payload ? 'duplicate' : 'different')
+    return found instanceof Promise ? found.then(compare) : compare(found)
   }
 
   #usedShare(): number {

@@ -1,5 +1,6 @@
 /** The scheduler's side of protocol/managed.ts. */
 import { policy as policies, timing as timings, type Content } from '../core/commands.ts'
+import { countDead } from '../core/firings.ts'
 import {
   hasSchedule,
   specOf,
@@ -127,7 +128,8 @@ export class ManagedJobs {
   #holdsName(job: Job): boolean {
     const { backlog, policy } = job
     if (backlog === undefined) return !this.#hasNoTimes(job)
-    const isAllDead = backlog.deadCount === backlog.firings.size + backlog.evictedCount
+    const isAllDead =
+      countDead(this.#scheduler.state, job) === backlog.firings.size + backlog.evictedCount
     return !(policy.maxAttempts === 1 && isAllDead && this.#hasNoTimes(job))
   }
 
@@ -153,7 +155,7 @@ export class ManagedJobs {
   async #replace(name: string, { timing, policy, payload }: Spec): Promise<void> {
     const { state, writer, log } = this.#scheduler
     const job = state.jobs.get(name)
-    const deadCount = job?.backlog?.deadCount ?? 0
+    const deadCount = job === undefined ? 0 : countDead(state, job)
     const definition: Content<'define'> = {
       job: name,
       version: job?.version ?? 0,

@@ -230,7 +230,7 @@ export class Scheduler {
     this.dispatcher = new Dispatcher({
       ...ports,
       permits: this.permits.runs,
-      isLoaded: (one) => this.eviction.isLoaded(one),
+      isLoaded: (one) => this.eviction.mayStart(one),
     })
     this.#steadyBaseMs = state.steadyMs - Math.floor(this.clock.monotonic())
     this.#warmUpEndMs = state.jobs.size === 0 || this.isSecondary ? 0 : state.steadyMs + warmUpMs
@@ -311,12 +311,7 @@ export class Scheduler {
       if (job === undefined) this.catalog.checkJobLimit(name)
       const shortage =
         job === undefined ? totalShortageOf(state, limits) : shortageOf(state, limits, job)
-      if (shortage !== '') {
-        throw jobError(
-          'SETTEE_JOB_FULL',
-          `${shortage}; add workers, cancel firings, or raise --job.max-open and --job.max-open-size`,
-        )
-      }
+      this.eviction.blocks.admit(name, shortage)
       const idShortage = findIdShortage(state, limits, this.steadyMs)
       if (idShortage !== '') throw jobError('SETTEE_JOB_FULL', idShortage)
       const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)
@@ -453,6 +448,7 @@ export class Scheduler {
       this.#planner.plan(job)
       this.dispatcher.review(job)
       this.managedJobs.review(job)
+      this.eviction.blocks.noteJob(job)
     },
     onCursor: (job) => this.#planner.plan(job),
     onFiring: (firing) => {
@@ -470,11 +466,18 @@ export class Scheduler {
       else if (this.immediateStarts.confirm(run)) this.#workers.markGranted(run)
       else this.#workers.notify(run.consumer)
       if (run.firing.history !== undefined) this.histories.attempts.notify(run.firing)
+      this.eviction.blocks.noteRun(run)
       this.#measures.countRun(run)
     },
     onSignal: (firing) => this.histories.attempts.notify(firing),
     onEntries: (firing, entries) => this.histories.requests.onEntries(firing, entries),
     onStub: (job, id) => this.eviction.noteStub(job, id),
+    onBlocks: (job, cancelledCount) => {
+      this.eviction.blocks.noteJob(job)
+      this.managedJobs.review(job)
+      this.#measures.countCancelled(cancelledCount)
+    },
+    onBlockRemoved: (block) => this.eviction.blocks.noteRemoved(block),
   }
 
   readonly #onLoaded = ({ runs }: Firing): void => {

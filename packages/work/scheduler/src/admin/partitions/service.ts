@@ -10,7 +10,8 @@ import {
 } from '../../server/partition-peers.ts'
 import type { Scheduler } from '../../server/scheduler.ts'
 import { hasProblem, statuses, type Status } from '../../statuses.ts'
-import { findNewestFiring, listEvicted, toWorkerView } from '../queries.ts'
+import { listEvicted } from '../evicted-firings.ts'
+import { findNewestFiring, toWorkerView } from '../queries.ts'
 import type { CachedScan, Handlers } from '../queries.ts'
 import { statusOf } from '../status.ts'
 

@@ -12,16 +12,16 @@ import { findFiring } from '../ended-lists.ts'
 import { makeWorkflow, overheadBytes, type WorkflowFiring } from '../../histories/core/history.ts'
 import { addSignal, sendSignal } from '../../histories/core/signals.ts'
 import { dueAtOf, unindexDurable } from '../history.ts'
-import { holderOf, releaseKey } from '../keys.ts'
+import { holderOf } from '../keys.ts'
 import type { Firing, Job, State, Stub } from '../state.ts'
 import { maxHeadSignalIds, type Head } from './head.ts'
 import { takeInbox } from './inbox.ts'
 import { addRows } from './stored-rows.ts'
 
-/** A follow-up job inherits the payload, which `apply` would not have after a wake. */
+/** A follow-up job inherits the payload, which `apply` would not have after a wake. Keys need blocks. */
 export function canEvict(firing: Firing): boolean {
   const { phase, history, job } = firing
-  if (phase !== 'deferred' || holderOf(firing)?.mode === 'debounce') return false
+  if (phase !== 'deferred' || holderOf(firing) !== undefined) return false
   return history === undefined || (history.problemJson === '' && job.policy.next.length === 0)
 }
 
@@ -94,8 +94,6 @@ export function cancelStubs(state: State, job: Job | undefined): number {
   const count = table.countAfter(table.cancelledUpTo)
   table.cancelledUpTo = state.lastFiringId
   table.resetTimers()
-  for (const id of job!.keys?.byFiring.keys() ?? [])
-    if (!state.firings.has(id)) releaseKey(state, job!, id)
   state.notify('onStub', table.job)
   return count
 }

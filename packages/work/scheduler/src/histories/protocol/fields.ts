@@ -86,6 +86,7 @@ export const workflowCheckpoint = struct<WorkflowCheckpoint>({
 export function measureBytes(value: unknown): number {
   if (typeof value === 'string') return Buffer.byteLength(value) + 4
   if (typeof value !== 'object' || value === null) return 8
+  if (value instanceof Uint8Array) return value.length + 4
   let sizeBytes = 4
   // Each append is measured several times, and `Object.values` would copy every list and object.
   if (Array.isArray(value)) for (const item of value) sizeBytes += measureBytes(item)

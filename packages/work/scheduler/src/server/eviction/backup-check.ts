@@ -1,13 +1,14 @@
 /** Compares the scheduler's stream in a backup with the rows in that backup. */
 import { unpack, type JournalCut } from '@settee/journal/internal'
 import type { StoredRow } from '@settee/journal/internal/tables'
-import { includesSorted } from '@settee/kit/internal'
+import { crc32c, includesSorted } from '@settee/kit/internal'
 import { list, struct } from '@settee/kit/internal/fields'
 import { ByteReader } from '@settee/wire/internal'
+import { isEndedKind } from '../../core/blocks/block.ts'
 import { head } from '../../core/eviction/head.ts'
 import { listFiringsWithRows } from '../../core/eviction/snapshot.ts'
 import type { RowRef } from '../../core/eviction/stub-page.ts'
-import type { Job, State } from '../../core/state.ts'
+import type { Block, Job, State } from '../../core/state.ts'
 import { createMachine } from '../machine.ts'
 import { decodeRow, part, type HeadRow } from './row-format.ts'
 
@@ -42,14 +43,20 @@ export async function checkRows(
 ): Promise<RowCheck> {
   const state = replay(cut)
   cut.clear()
-  const completeIds = await listCompleteIds(state, rows)
+  const lostBlocks = new Set(state.blocks.byWrite.values().filter(({ kind }) => !isEndedKind(kind)))
+  const completeIds = await listCompleteIds(state, rows, lostBlocks)
   const examples: string[] = []
   let lostCount = 0
   for (const { id, job } of listOpenWithRows(state)) {
     if (includesSorted(completeIds, id)) continue
     if (lostCount++ < maxExamples) examples.push(`firing ${id} of "${job.name}"`)
   }
-  const evictedCount = state.stubs.size + [...listFiringsWithRows(state)].length
+  for (const { job, firstId, count } of lostBlocks) {
+    if (examples.length < maxExamples) examples.push(`firing ${firstId} of "${job.name}"`)
+    lostCount += count
+  }
+  const evictedCount =
+    state.stubs.size + state.blocks.openCount + [...listFiringsWithRows(state)].length
   const { journalId, layout } = state.partition ?? {}
   return { evictedCount, lostCount, examples, journalId, journalIds: layout?.journalIds }
 }
@@ -71,13 +78,22 @@ function replay(cut: JournalCut): State {
   return machine.state
 }
 
-/** Returns the rising ids of the open firings whose head row and parts are all among `rows`. */
-async function listCompleteIds(state: State, rows: AsyncIterable<StoredRow>): Promise<number[]> {
+/**
+ * Returns the rising ids of the open firings whose head row and parts are all among `rows`, and removes
+ * the blocks whose rows are among them from `blocks`.
+ */
+async function listCompleteIds(
+  state: State,
+  rows: AsyncIterable<StoredRow>,
+  blocks: Set<Block>,
+): Promise<number[]> {
   const jobs = new Map(state.stubs.tables.keys().map((job) => [job.id, job]))
   const ids: number[] = []
   let [id, writes] = [-1, new Set<number>()]
   let parts: readonly RowRef[] | undefined
   for await (const { owner, part: jobId, writeId, bytes } of rows) {
+    const block = jobId === 0 ? state.blocks.byWrite.get(writeId) : undefined
+    if (block && block.checksum === crc32c(bytes, 0, bytes.length)) blocks.delete(block)
     if (owner !== id) [id, writes, parts] = [owner, new Set(), undefined]
     writes.add(writeId)
     const job = jobs.get(jobId)

@@ -266,13 +266,21 @@ describe('eviction', () => {
     await assert.rejects(workflows.launch('g'), /--job\.max-evicted/)
   })
 
-  it('wakes only some of the due firings while they wait for a worker', async () => {
+  it('wakes only some of the due stubs of a job while they wait for a worker, also after an upgrade', async () => {
     const { cluster, workflows, idle, evictedCount } = await start({
       evictionTuning: { maxWokenCount: 20 },
     })
+    cluster.formatVersion = 5
     const ids = Array.from({ length: 300 }, (_, i) => `m${i}`)
     await Promise.all(ids.map((id) => cluster.call('mail', { id, delayMs: hourMs })))
     await idle()
+    const { state, jobFirings } = workflows.scheduler
+    assert.equal(state.blocks.room, undefined)
+    cluster.formatVersion = 6
+    const mail = state.jobs.get('mail')!
+    assert.equal(jobFirings.count(mail).deferred, 300)
+    assert.equal((await jobFirings.find(mail, 'm7'))!.id, 8)
+    assert.equal((await jobFirings.list(mail, 'deferred', 8, 1))[0]!.key, 'm8')
     await cluster.jump(hourMs)
     assert.deepEqual([workflows.scheduler.state.firings.size, evictedCount()], [20, 280])
     const sent: string[] = []
@@ -283,27 +291,30 @@ describe('eviction', () => {
     assert.deepEqual(sent.toSorted(), ids.toSorted())
   })
 
-  it('keeps the pages, receipts and actions of a delayed job true', async () => {
-    const { cluster, workflows, idle, admin, rows, evictedCount } = await start()
-    const at = workflows.scheduler.now + hourMs
-    for (const id of 'abcd') await cluster.call('mail', { id, payload: `"${id}"`, at })
-    await idle()
-    assert.equal(evictedCount(), 4)
-    const { count, items } = await admin().firings({ job: 'mail', limit: 3 }, call)
-    assert.deepEqual([count, items.map(({ key }) => key)], [4, ['a', 'b', 'c']])
-    assert.equal((await admin().show({ job: 'mail', spanMs: 0 }, call)).openCount, 4)
-    const detail = await admin().firing({ job: 'mail', firing: 2 }, call)
-    assert.deepEqual([detail.payload, detail.isOpen], ['"b"', true])
-    const { receipts, catalog } = workflows.scheduler
-    assert.equal(await receipts.enqueue({ ...callOf('a', '"x"', 'mail'), at }), 'different')
-    assert.deepEqual(await admin().promote({ job: 'mail', firing: 2 }, call), { count: 1 })
-    await assert.rejects(catalog.remove('mail'), { code: 'SETTEE_JOB_CONFLICT' })
-    const all = { job: 'mail', dead: false, all: true }
-    assert.deepEqual(await admin().cancel(all, call), { count: 4 })
-    await catalog.remove('mail')
-    await cluster.pass(1500)
-    assert.equal(rows.size, 0)
-  })
+  for (const formatVersion of [5, 6]) {
+    it(`keeps the pages, receipts and actions of a delayed job true, in format ${formatVersion}`, async () => {
+      const { cluster, workflows, admin, rows } = await start()
+      cluster.formatVersion = formatVersion
+      const at = workflows.scheduler.now + hourMs
+      for (const id of 'abcd') await cluster.call('mail', { id, payload: `"${id}"`, at })
+      await cluster.pass(1500)
+      assert.equal(workflows.scheduler.state.firings.size, 0)
+      const { count, items } = await admin().firings({ job: 'mail', limit: 3 }, call)
+      assert.deepEqual([count, items.map(({ key }) => key)], [4, ['a', 'b', 'c']])
+      assert.equal((await admin().show({ job: 'mail', spanMs: 0 }, call)).openCount, 4)
+      const detail = await admin().firing({ job: 'mail', firing: 2 }, call)
+      assert.deepEqual([detail.payload, detail.isOpen], ['"b"', true])
+      const { receipts, catalog } = workflows.scheduler
+      assert.equal(await receipts.enqueue({ ...callOf('a', '"x"', 'mail'), at }), 'different')
+      assert.deepEqual(await admin().promote({ job: 'mail', firing: 2 }, call), { count: 1 })
+      await assert.rejects(catalog.remove('mail'), { code: 'SETTEE_JOB_CONFLICT' })
+      const all = { job: 'mail', dead: false, all: true }
+      assert.deepEqual(await admin().cancel(all, call), { count: 4 })
+      await catalog.remove('mail')
+      await cluster.pass(1500)
+      assert.equal(rows.size, 0)
+    })
+  }
 
   it('removes the rows of a crash before their command and of a restore, and no others', async () => {
     const { cluster, suspend, idle, rows, evictedCount } = await start()

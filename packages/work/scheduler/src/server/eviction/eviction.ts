@@ -16,6 +16,7 @@ import type { Firing, Job, Stub } from '../../core/state.ts'
 import { jobError } from '../../errors.ts'
 import { measureEviction } from '../../metrics.ts'
 import { parseJobName } from '../../protocol/job-name.ts'
+import { BlockEviction } from '../blocks/block-eviction.ts'
 import { Evictor } from './evictor.ts'
 import { Failures, isRowError } from './failures.ts'
 import { defaultTuning, type EvictionHost, type EvictionTuning } from './ports.ts'
@@ -42,6 +43,7 @@ const defaultHoldMs = 6000
 const resumeMs = 15_000
 
 export class Eviction {
+  readonly blocks: BlockEviction
   readonly #host: EvictionHost
   readonly #hasStore: boolean
   readonly #store: Pick<RowStore, 'isFailing'>
@@ -61,7 +63,11 @@ export class Eviction {
     this.#store = store
     this.#hasStore = options.store !== undefined
     const tuning = { ...defaultTuning, ...options.tuning }
-    const measures = measureEviction(meter, () => this.#failures.rows.size)
+    const measures = measureEviction(meter, () =>
+      this.#failures.blocks
+        .keys()
+        .reduce((sum, { count }) => sum + count, this.#failures.rows.size),
+    )
     const failures = (this.#failures = new Failures(host, store, measures.countFailure))
     const shared = { host, store, tuning, failures, isRunning: () => this.#isRunning }
     const reader = (this.#reader = new RowReader(shared, failures, onLoaded))
@@ -71,10 +77,11 @@ export class Eviction {
     }
     const collector = (this.#collector = new RowCollector({ ...shared, reader, listEnded }))
     const ports = { ...shared, ...measures, reader, collector }
+    this.blocks = new BlockEviction({ ...ports, hasStore: this.#hasStore, onLoaded })
     this.#evictor = new Evictor(ports)
     this.#refiller = new Refiller(ports)
     const onWoken = (): void => {
-      measures.countWake()
+      measures.countLoads(1)
       this.#refiller.isNeeded = true
     }
     this.#waker = new Waker({ ...ports, onWoken })
@@ -85,6 +92,7 @@ export class Eviction {
     const { state } = this.#host
     this.#isRunning = true
     this.#timers.reset()
+    this.blocks.start()
     for (const firing of state.firings.values()) this.note(firing)
     for (const firing of listFiringsWithRows(state)) {
       if (state.firings.has(firing.id)) this.#waker.schedule(firing)
@@ -102,6 +110,7 @@ export class Eviction {
     this.#reader.sweep()
     this.#waker.sweep()
     this.#timers.sweep()
+    this.blocks.sweep()
     if (!this.#hasStore) return
     void this.#evictor.sweep()
     void this.#refiller.sweep()
@@ -111,7 +120,8 @@ export class Eviction {
   /** Call this when a firing was deferred or woken, has died or has ended. */
   note(firing: Firing): void {
     if (this.#hasStore) this.#evictor.note(firing)
-    if (firing.history?.rows === undefined || this.#host.state.firings.has(firing.id)) return
+    if (firing.history === undefined) return this.blocks.noteEnd()
+    if (firing.history.rows === undefined || this.#host.state.firings.has(firing.id)) return
     this.#failures.rows.delete(firing.id)
     this.#collector.noteEnded(firing)
     if (!this.isLoaded(firing)) this.#waker.schedule(firing)
@@ -140,6 +150,11 @@ export class Eviction {
   /** Whether the firing has its whole history, and no placeholders. */
   isLoaded(firing: Firing): boolean {
     return this.#reader.isLoaded(firing)
+  }
+
+  /** Whether a run of the firing may start. Otherwise `onLoaded` is called as soon as it may. */
+  mayStart(firing: Firing): boolean {
+    return firing.history === undefined ? this.blocks.lines.admit(firing) : this.isLoaded(firing)
   }
 
   /**
@@ -175,7 +190,9 @@ export class Eviction {
 
   /** Like {@link recall}, for an open firing. */
   recallById(job: Job, id: number): Promise<void> | undefined {
-    const { firings, stubs } = this.#host.state
+    const { firings, stubs, blocks } = this.#host.state
+    if (blocks.room && !parseJobName(job.name).isDurable && stubs.get(job, id) === undefined)
+      return this.blocks.recall(job, id, defaultHoldMs)
     const find = () => (firings.get(id)?.job === job ? firings.get(id) : stubs.get(job, id))
     return this.#recall(find, '', defaultHoldMs)
   }
@@ -197,8 +214,10 @@ export class Eviction {
   }
 
   /** Like {@link peek}, for any firing of a job. */
-  peekById(job: Job, id: number): Promise<Firing | undefined> {
+  async peekById(job: Job, id: number): Promise<Firing | undefined> {
     const { state } = this.#host
+    const kept = state.blocks.byJob.has(job) && (await this.blocks.finder.findByNumber(job, id))
+    if (kept) return kept
     const find = () =>
       state.firings.get(id) ?? state.stubs.get(job, id) ?? findFiring(state, job, id)
     return this.#peek(find, '')
@@ -221,12 +240,14 @@ export class Eviction {
     return current === undefined ? state.firings.get(stub.id) : this.peekHead(current)
   }
 
-  /** Cancels an open firing if a row of it is missing or damaged. Returns whether it did. */
-  async giveUp(job: Job, id: number): Promise<boolean> {
+  /** Cancels an open firing if a row of it is missing or damaged. Returns how many have shared that row. */
+  async giveUp(job: Job, id: number): Promise<number> {
     const { state, writer } = this.#host
+    const block = this.blocks.finder.findBlock(job, id)
+    if (block !== undefined) return this.blocks.giveUp(block)
     try {
       await this.recallById(job, id)
-      return false
+      return 0
     } catch (error) {
       if (!isRowError(error)) throw error
     }
@@ -236,7 +257,7 @@ export class Eviction {
       ? writer.submit('cancel', { ...target, isDeadOnly: false })
       : writer.submit('wake', { ...target, write: stub.write, head: undefined, payload: '' }))
     if (count > 0) this.#failures.rows.delete(id)
-    return count > 0
+    return count
   }
 
   /**

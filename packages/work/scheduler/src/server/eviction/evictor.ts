@@ -16,7 +16,7 @@ import type { Firing } from '../../core/state.ts'
 import type { Failures } from './failures.ts'
 import { rowKeyOf, type EvictionPorts } from './ports.ts'
 import type { RowCollector } from './row-collector.ts'
-import { encodeRow, headRow, planParts, sliceHistory } from './row-format.ts'
+import { encodeRow, headRow, pickWrite, planParts, sliceHistory } from './row-format.ts'
 import type { RowReader } from './row-reader.ts'
 
 export interface EvictorPorts extends EvictionPorts {
@@ -91,6 +91,8 @@ export class Evictor {
 
   #waitsLongEnough(firing: Firing): boolean {
     const { host, tuning } = this.#ports
+    // An ordinary job gets stubs only until it may use blocks.
+    if (firing.history === undefined && host.hasFormatVersion(6)) return false
     return canEvict(firing) && dueAtOf(firing) >= host.now + tuning.minWaitMs
   }
 
@@ -158,8 +160,7 @@ export class Evictor {
   }
 
   #add<Value>(firing: Firing, field: Field<Value>, value: Value): RowRef {
-    const { random } = this.#ports.host
-    const write = random.below(2 ** 20) * 2 ** 32 + random.u32()
+    const write = pickWrite(this.#ports.host.random)
     const { bytes, checksum } = encodeRow(field, value, write)
     this.#unwritten.rows.push({ ...rowKeyOf(firing, { write }), bytes })
     this.#unwritten.sizeBytes += bytes.length

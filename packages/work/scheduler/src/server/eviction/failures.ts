@@ -2,6 +2,8 @@
 import type { Incident } from '@settee/boot/internal'
 import type { RowStore } from '@settee/journal/internal/tables'
 import { isSetteeError, messageOf, oneLine, several } from '@settee/kit/internal'
+import { isEndedKind } from '../../core/blocks/block.ts'
+import type { Block } from '../../core/state.ts'
 import { jobError } from '../../errors.ts'
 import type { EvictionHost, Owner } from './ports.ts'
 
@@ -37,6 +39,8 @@ const slowMs = 5000
 export class Failures {
   /** By firing id, in the order of their last attempts. */
   readonly rows = new Map<number, RowFailure>()
+  /** The same for the blocks of open firings. */
+  readonly blocks = new Map<Block, Omit<RowFailure, keyof Owner | 'key'>>()
   /** Whether a failure was not recorded, because there were too many. */
   hasOverflowed = false
   readonly #host: EvictionHost
@@ -96,6 +100,19 @@ export class Failures {
     return jobError('SETTEE_JOB_BUSY', describeFailure(failure), { details: { row: problem } })
   }
 
+  /** Like {@link add}. The loss of ended firings is no incident, because nothing waits for them. */
+  addBlock(block: Block, problem: RowProblem): Error {
+    const { now, steadyMs: triedMs, log } = this.#host
+    const earlier = this.blocks.get(block)
+    const message = describeBlock(block, problem)
+    if (earlier === undefined) this.#count(problem)
+    if (earlier === undefined && this.blocks.size < maxLoggedFailures) log.error(message)
+    this.blocks.delete(block)
+    if (!isEndedKind(block.kind))
+      this.blocks.set(block, { problem, since: earlier?.since ?? now, triedMs })
+    return jobError('SETTEE_JOB_BUSY', message, { details: { row: problem } })
+  }
+
   *incidents(): Generator<Omit<Incident, 'module'>> {
     const outage =
       this.#outages.values().find((one) => !one.hasDatabaseCause) ?? this.#findSlowOperation()
@@ -104,6 +121,17 @@ export class Failures {
       const { problem, since } = outage
       const message = describeOutage(problem)
       yield { id: 'job:table', kind: 'table', values: { problem }, message, since, page: '/jobs' }
+    }
+    for (const [block, { problem, since }] of this.blocks.entries().take(maxIncidents)) {
+      const { job, write, firstId } = block
+      yield {
+        id: `job:block:${write}`,
+        kind: problem === 'missing' ? 'missingRow' : 'damagedRow',
+        values: { jobs: job.name, firing: firstId, key: '' },
+        message: describeBlock(block, problem),
+        since,
+        page: `/jobs/${encodeURIComponent(job.name)}`,
+      }
     }
     const others = this.rows.size - maxIncidents
     for (const failure of this.rows.values().take(maxIncidents)) {
@@ -143,6 +171,15 @@ function describeFailure({ job, id, key, problem }: RowFailure): string {
     `a row of firing ${id} of "${job.name}"${key && ` with id "${oneLine(key)}"`} is ${problem}; ` +
     `it continues when the rows of settee_row with owner ${id} are put back from a backup, ` +
     `or give it up with "settee job cancel ${job.name} --firing ${id}"`
+  )
+}
+
+function describeBlock({ job, kind, write, count, firstId }: Block, problem: RowProblem): string {
+  const fact = `the row with ${several(count, 'firing')} of "${job.name}" from firing ${firstId} on is ${problem}`
+  if (isEndedKind(kind)) return `${fact}, so their outcomes cannot be read`
+  return (
+    `${fact}; they continue when the rows of settee_row with owner ${write} are put back from a ` +
+    `backup, or give them all up with "settee job cancel ${job.name} --firing ${firstId}"`
   )
 }
 

@@ -23,7 +23,7 @@ export interface EvictionTuning {
   readonly inlineLength: number
   /** The length in characters up to which parts are merged. */
   readonly partLength: number
-  /** How many firings of one job may have been woken by their timers and not have started yet. */
+  /** How many firings of one job may have come back from the table and not have started yet. */
   readonly maxWokenCount: number
   /** The pause between two complete searches for rows that nothing refers to. */
   readonly scanPauseMs: number
@@ -41,9 +41,10 @@ export const defaultTuning: EvictionTuning = {
 
 export interface EvictionHost extends Pick<
   SchedulerCore,
-  'state' | 'writer' | 'limits' | 'log' | 'random' | 'now' | 'steadyMs'
+  'state' | 'roster' | 'writer' | 'limits' | 'log' | 'random' | 'now' | 'steadyMs'
 > {
   readonly clock: Clock
+  readonly hasFormatVersion: (version: number) => boolean
 }
 
 export interface EvictionPorts {

@@ -28,6 +28,8 @@ const retryShare = 1 / 36
 const pageShare = 1 / 7200
 
 export class RowCollector {
+  /** The `write` of each block whose row may be in the table before the state refers to it. */
+  readonly writingBlocks = new Set<number>()
   readonly #ports: CollectorPorts
   /** The firings whose new rows may be in the table before the state refers to them. */
   #writing = new Set<number>()
@@ -55,7 +57,7 @@ export class RowCollector {
   /** @param isSettled false if rows may be left that were not passed to {@link drop}. */
   endWrite(isSettled: boolean): void {
     const { writer } = this.#ports.host
-    if (!isSettled) this.#scanSoon()
+    if (!isSettled) this.scanSoon()
     for (const id of isSettled ? [] : this.#writing)
       if (writer.isProposed('evict', ({ firing }) => firing === id)) this.#unconfirmed.add(id)
     this.#writing = new Set()
@@ -65,12 +67,16 @@ export class RowCollector {
     this.#addUnused(refs.map((ref) => rowKeyOf(owner, ref)))
   }
 
+  dropKey(key: RowKey): void {
+    this.#addUnused([key])
+  }
+
   /** The rows of an ended firing are removed when neither the state nor an archive needs them. */
   noteEnded(firing: Firing): void {
     const rows = firing.history?.rows
     if (rows === undefined) return
     const refs = [rows, ...this.#ports.reader.partsOf(firing)]
-    if (!this.#ports.reader.isLoaded(firing)) this.#scanSoon()
+    if (!this.#ports.reader.isLoaded(firing)) this.scanSoon()
     this.#ended.set(
       firing.id,
       refs.map((ref) => rowKeyOf(firing, ref)),
@@ -92,7 +98,7 @@ export class RowCollector {
       failures.forgetOutage('remove')
     } catch (error) {
       if (!isSetteeError(error)) throw error
-      this.#scanSoon()
+      this.scanSoon()
     } finally {
       this.#isBusy = false
       this.#nextStepMs = host.steadyMs + stepIntervalMs
@@ -101,10 +107,10 @@ export class RowCollector {
 
   #addUnused(keys: readonly RowKey[]): void {
     if (this.#unused.length < maxKnownKeys) this.#unused.push(...keys)
-    else this.#scanSoon()
+    else this.scanSoon()
   }
 
-  #scanSoon(): void {
+  scanSoon(): void {
     const { host, tuning } = this.#ports
     this.#nextScanMs = Math.min(this.#nextScanMs, host.steadyMs + retryShare * tuning.scanPauseMs)
   }
@@ -148,6 +154,7 @@ export class RowCollector {
     // After a restore, rows of the same firing id may belong to different jobs.
     for (const ownKeys of Map.groupBy(keys, ({ owner, part }) => `${owner}/${part}`).values()) {
       const { owner: id, part: jobId } = ownKeys[0]!
+      if (jobId === 0 && (state.blocks.byWrite.has(id) || this.writingBlocks.has(id))) continue
       if (this.#writing.has(id)) this.#undecided.push(...ownKeys)
       if (this.#writing.has(id) || this.#unconfirmed.has(id)) continue
       const [job, firing] = [jobs.get(jobId), state.firings.get(id) ?? ended.get(id)]

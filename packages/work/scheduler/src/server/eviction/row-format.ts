@@ -7,7 +7,7 @@
  *     part row   | version | segment |
  *     segment    | payload, if it is the first | entries | signals |
  */
-import { crc32c, sizeRange } from '@settee/kit/internal'
+import { crc32c, sizeRange, type Random } from '@settee/kit/internal'
 import { formatVersion, list, struct, uint, type Field } from '@settee/kit/internal/fields'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { head, segment, type Head, type Segment } from '../../core/eviction/head.ts'
@@ -42,6 +42,10 @@ const itemOverhead = 8
 /** It is reused, unless a large row has made it grow. */
 let writer: ByteWriter | undefined
 const maxReusedBytes = 2 ** 16
+
+export function pickWrite(random: Random): number {
+  return random.below(2 ** 20) * 2 ** 32 + random.u32()
+}
 
 export function encodeRow<Value>(field: Field<Value>, value: Value, write: number): EncodedRow {
   writer ??= new ByteWriter(undefined, sizeRange.max)

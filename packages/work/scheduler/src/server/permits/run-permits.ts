@@ -106,7 +106,7 @@ export class RunPermits implements RunAdmission {
 
 const hasNoWorker = (): boolean => false
 
-function readLimitKey(trace: string): string {
+export function readLimitKey(trace: string): string {
   const header = trace.includes(limitKeyHeader) ? readHeaders(trace)[limitKeyHeader] : undefined
   return typeof header === 'string' ? header.slice(0, maxLimitKeyLength).toWellFormed() : ''
 }

@@ -14,6 +14,7 @@ export function contentOf(state: State): string {
     leases,
     recentCalls,
     stubs,
+    blocks,
     listeners: _,
     histories,
     partition,
@@ -45,6 +46,10 @@ export function contentOf(state: State): string {
       [job.id, size, cancelledUpTo],
       Buffer.concat(pages.map(({ bytes }) => bytes)).toString('hex'),
     ]),
+    [blocks.room, blocks.openCount, blocks.deadCount, blocks.endedBytes, blocks.outcomeBytes],
+    Array.from(blocks.byWrite.values(), (one) => ({ ...one, job: one.job.id })),
+    Array.from(blocks.ended, ({ write }) => write),
+    Array.from(blocks.outcomes.values(), firingOf),
     [stubs.size, ...stubs.signalIds],
     Array.from(stubs.inboxes, ([id, { job, deliveries }]) => [id, job.id, deliveries]),
     Buffer.concat(recentCalls.save()).toString('hex'),
@@ -75,7 +80,7 @@ function partitionOf(partition: PartitionState): unknown {
 
 function jobOf({ backlog, dueAt: _dueAt, plan: _plan, checkedPool: _pool, ...job }: Job): unknown {
   if (backlog === undefined) return job
-  const { firings, queued: _, live: _live, ...counts } = backlog
+  const { firings, queued: _, live: _live, byKey: _byKey, ...counts } = backlog
   return [job, counts, Array.from(firings, ({ id }) => id)]
 }
 

@@ -36,6 +36,7 @@ export class TestCluster {
   /** Workers whose calls do not arrive. */
   readonly cut = new Set<string>()
   scheduler!: Scheduler
+  formatVersion = Infinity
   /** Used if `evictAfterMs` is set. */
   readonly table = new MemoryRowStore({
     intercept: (operation, when) => this.onTable?.(operation, when),
@@ -183,6 +184,7 @@ export class TestCluster {
       {
         ...this.#ctx,
         partitioning: this.#partitioning,
+        hasFormatVersion: (version) => version <= this.formatVersion,
         openRows: () => (this.#limits.evictAfterMs === undefined ? undefined : this.table),
         replicate: (machine) => {
           const replica = createReplica({

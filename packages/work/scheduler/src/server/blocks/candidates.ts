@@ -1,0 +1,132 @@
+/** Chooses the firings that move into blocks. */
+import type { BlockKind } from '../../core/blocks/block.ts'
+import { sizeOfOutcome } from '../../core/blocks/outcomes.ts'
+import { activatesInOrder } from '../../core/firings.ts'
+import type { Firing, Job } from '../../core/state.ts'
+import type { EvictionPorts } from '../eviction/ports.ts'
+import { timeOf } from './block-rows.ts'
+import type { Lines } from './lines.ts'
+
+/** Firings that may share a block, in the order in which they are needed. */
+export interface Group {
+  readonly job: Job
+  readonly kind: BlockKind
+  readonly line: string
+  readonly firings: readonly Firing[]
+}
+
+/** How much of a line stays in memory. */
+export interface Head {
+  readonly count: number
+  readonly sizeBytes: number
+}
+
+/** A limit key gets a line of its own with this many firings, unless the job has too many lines. */
+const minKeyCount = 8
+const maxLines = 1000
+/** This many dead firings of a job stay in memory, for its incident and its pages. */
+const maxDeadHeadCount = 100
+
+export function sizeOfFiring(firing: Firing): number {
+  let size = sizeOfOutcome(firing) + firing.trace.length + firing.key.length + 100
+  for (const result of firing.results) size += result.length
+  return size
+}
+
+/** All lines share a part of the memory. */
+export function sizeHead({ host, tuning }: EvictionPorts, lineCount: number): Head {
+  const { maxOpen, maxOpenBytes } = host.limits
+  const count = Math.min(Math.ceil(maxOpen / 32 / lineCount), tuning.maxWokenCount)
+  return { count, sizeBytes: maxOpenBytes / 16 / lineCount }
+}
+
+/** Whether the firing is due and needs only a worker or its turn. */
+export function isInLine({ phase, cause, runs }: Firing): boolean {
+  if (cause === 'person' || cause === 'time') return false
+  return (
+    phase === 'queued' || (phase === 'active' && runs.length === 1 && runs[0]!.phase === 'ready')
+  )
+}
+
+export class Candidates {
+  readonly #ports: EvictionPorts
+  readonly #lines: Lines
+
+  constructor(ports: EvictionPorts, lines: Lines) {
+    this.#ports = ports
+    this.#lines = lines
+  }
+
+  /** Returns the job's open firings that are not needed soon. */
+  list(job: Job, head: Head, mayPack: (firing: Firing) => boolean): Group[] {
+    const byKind = Map.groupBy(job.backlog?.firings ?? [], this.#kindOf)
+    const groups: Group[] = []
+    const add = (kind: BlockKind, line: string, firings: readonly Firing[]): void =>
+      void groups.push({ job, kind, line, firings: firings.filter(mayPack) })
+    for (const kind of ['deferred', 'retrying'] as const) {
+      const firings = byKind.get(kind) ?? []
+      add(
+        kind,
+        '',
+        firings.sort((one, other) => timeOf(one, kind) - timeOf(other, kind)),
+      )
+    }
+    const dead = byKind.get('dead')?.sort(byId) ?? []
+    const deadHead = { ...head, count: Math.min(head.count, maxDeadHeadCount) }
+    add('dead', '', dead.slice(Math.max(countFitting(dead, deadHead), 1)))
+    const waiting = [...(byKind.get('queued') ?? []), ...(byKind.get('ready') ?? [])].sort(byId)
+    const isServed = !job.isPaused && this.#ports.host.roster.workersOf(job).length > 0
+    for (const [name, firings] of this.#groupByLine(job, waiting)) {
+      const end = this.#lines.findHeadEnd(job, name)
+      const count = Math.max(head.count, this.#lines.byJob.get(job)?.get(name)?.headCount ?? 0)
+      const inHead = firings.filter(({ id }) => id < end)
+      const keptCount = Math.max(countFitting(inHead, { ...head, count }), Number(isServed))
+      const rest = firings.slice(Math.min(keptCount, inHead.length))
+      // A block never has both the end of the head and the tail, between which the others belong.
+      for (const part of Map.groupBy(rest, ({ id }) => id < end).values())
+        for (const [kind, ones] of Map.groupBy(part, this.#kindOf)) add(kind!, name, ones)
+    }
+    return groups.filter(({ firings }) => firings.length > 0)
+  }
+
+  readonly #kindOf = (firing: Firing): BlockKind | undefined => {
+    const { host, tuning } = this.#ports
+    const { phase, runs, job, cause, stop } = firing
+    if (phase === 'dead') return phase
+    if (phase === 'deferred')
+      return firing.scheduledAt >= host.now + tuning.minWaitMs ? phase : undefined
+    // The count of the active firings of such a job decides what else may start.
+    if (stop !== '' || (phase === 'active' && activatesInOrder(job))) return undefined
+    if (job.policy.overlap === 'replace') return undefined
+    if (isInLine(firing)) return phase === 'queued' ? phase : 'ready'
+    const isPausing = runs.length === 1 && runs[0]!.phase === 'waiting' && cause !== 'time'
+    return isPausing && runs[0]!.dueMs >= host.steadyMs + tuning.minWaitMs ? 'retrying' : undefined
+  }
+
+  #groupByLine(job: Job, waiting: readonly Firing[]): Map<string, Firing[]> {
+    const lines = this.#lines
+    const known = lines.byJob.get(job)
+    const byKey = Map.groupBy(waiting, (firing) => lines.ownNameOf(firing))
+    const largest = [...byKey].sort(([, one], [, other]) => other.length - one.length)
+    const added = largest
+      .filter(([name, { length }]) => length >= minKeyCount && !known?.has(name))
+      .slice(0, Math.max(maxLines - (known?.size ?? 0), 0))
+    const names = new Set([...(known?.keys() ?? []), ...added.map(([name]) => name)])
+    return Map.groupBy(waiting, (firing) => {
+      const own = lines.ownNameOf(firing)
+      return names.has(own) ? own : lines.sharedNameOf(firing)
+    })
+  }
+}
+
+function countFitting(firings: readonly Firing[], head: Head): number {
+  let sizeBytes = 0
+  const index = firings.findIndex(
+    (firing, i) => i >= head.count || (sizeBytes += sizeOfFiring(firing)) > head.sizeBytes,
+  )
+  return index < 0 ? firings.length : index
+}
+
+function byId(one: Firing, other: Firing): number {
+  return one.id - other.id
+}

@@ -1,0 +1,124 @@
+/**
+ * Keeps the order of due firings, of which only some are in memory.
+ *
+ *     dispatcher ◄─ head, in memory ◄─ blocks ◄─ tail, in memory and held back ◄─ enqueues
+ *
+ * A job has one line for each priority, and a further one for each limit key with many firings. A job
+ * whose options make its firings wait for each other has only one, and `activateQueued` keeps its order.
+ */
+import { activatesInOrder } from '../../core/firings.ts'
+import type { Block, Firing, Job } from '../../core/state.ts'
+import { limitKeyHeader } from '../../protocol/limit.ts'
+import { readLimitKey } from '../permits/run-permits.ts'
+import type { Failures } from '../eviction/failures.ts'
+import type { EvictionHost } from '../eviction/ports.ts'
+
+/** What only the leader knows about a line. */
+export class Line {
+  /** The firings whose runs the dispatcher has set aside. */
+  readonly held = new Set<Firing>()
+  /** The lowest id that is being packed. */
+  packingFrom = Infinity
+  /** Whether firings are being unpacked that get their runs only now. */
+  isUnpackingLate = false
+  /** The firings up to this id have come from blocks, and belong to the head. */
+  loadedUpTo = 0
+  /** A firing that got its run late, and which older runs would overtake until it has started. */
+  lateFiring: Firing | undefined
+  /** The runs that have started since the head was last filled, and the length that it should have. */
+  startCount = 0
+  headCount = 0
+}
+
+export class Lines {
+  readonly byJob = new Map<Job, Map<string, Line>>()
+  readonly #host: EvictionHost
+  readonly #failures: Failures
+  readonly #limitKeys = new WeakMap<Firing, string>()
+
+  constructor(host: EvictionHost, failures: Failures) {
+    this.#host = host
+    this.#failures = failures
+  }
+
+  lineOf(job: Job, name: string): Line {
+    return this.byJob.getOrInsert(job, new Map()).getOrInsertComputed(name, () => new Line())
+  }
+
+  /** Returns the name of the line that the firing shares with all limit keys. */
+  sharedNameOf({ job, priority }: Firing): string {
+    return activatesInOrder(job) ? '' : `${priority || job.policy.priority}:`
+  }
+
+  /** Returns the name that the line of the firing's limit key has or would have. */
+  ownNameOf(firing: Firing): string {
+    const { job, trace } = firing
+    const hasTurns = (job.version === 0 || job.policy.limit !== undefined) && !activatesInOrder(job)
+    if (!hasTurns || !trace.includes(limitKeyHeader)) return this.sharedNameOf(firing)
+    return this.sharedNameOf(firing) + this.#limitKeys.getOrInsertComputed(firing, () => readLimitKey(trace))
+  }
+
+  nameOf(firing: Firing): string {
+    const own = this.ownNameOf(firing)
+    return this.byJob.get(firing.job)?.has(own) ? own : this.sharedNameOf(firing)
+  }
+
+  /** Returns the block to load next. One whose row is lost does not hold up the others. */
+  findFirstBlock(job: Job, name: string): Block | undefined {
+    const lines = this.#host.state.blocks.byJob.get(job)?.lines
+    const findFirst = (line: readonly Block[] = []) =>
+      line.find((block) => !this.#failures.blocks.has(block))
+    if (!activatesInOrder(job)) return findFirst(lines?.get(name))
+    const firsts = [...(lines?.values() ?? [])].flatMap((line) => findFirst(line) ?? [])
+    return firsts.sort((one, other) => one.firstId - other.firstId)[0]
+  }
+
+  /** Returns the id at which the head of the line ends. */
+  findHeadEnd(job: Job, name: string): number {
+    const line = this.byJob.get(job)?.get(name)
+    if (line === undefined) return Infinity
+    const firstId = Math.min(this.findFirstBlock(job, name)?.firstId ?? Infinity, line.packingFrom)
+    if (activatesInOrder(job)) return firstId
+    const isFenced = line.lateFiring !== undefined || line.isUnpackingLate
+    const end = Math.max(isFenced ? 0 : firstId, line.loadedUpTo + 1)
+    const sharedName = name.slice(0, name.indexOf(':') + 1)
+    // The older firings of a limit key may still be in the shared line.
+    return sharedName === name ? end : Math.min(end, this.findHeadEnd(job, sharedName))
+  }
+
+  /** Whether no older firing of its line is in a block. Otherwise it is held until {@link release}. */
+  admit(firing: Firing): boolean {
+    const { job, id, cause } = firing
+    if (this.byJob.size === 0 || !this.byJob.has(job) || activatesInOrder(job)) return true
+    if (cause === 'person' || cause === 'time') return true
+    const name = this.nameOf(firing)
+    const end = this.findHeadEnd(job, name)
+    // A firing that the state does not have yet has the id 0.
+    if (id === 0 || id < end) return id !== 0 || end === Infinity
+    this.lineOf(job, name).held.add(firing)
+    return false
+  }
+
+  /** Gives the dispatcher the firings that have reached the head, and forgets the lines that have ended. */
+  release(job: Job, resume: (firing: Firing) => void): void {
+    const { firings, blocks } = this.#host.state
+    const lines = this.byJob.get(job)
+    for (const [name, line] of lines ?? []) {
+      const { lateFiring: late, held } = line
+      if (late && (firings.get(late.id) !== late || late.runs[0]?.attempts.length !== 0))
+        line.lateFiring = undefined
+      const end = activatesInOrder(job) ? Infinity : this.findHeadEnd(job, name)
+      for (const firing of held) {
+        const isGone = firings.get(firing.id) !== firing
+        if (!isGone && firing.id >= end) continue
+        held.delete(firing)
+        if (!isGone && this.admit(firing)) resume(firing)
+      }
+      const isBusy = held.size > 0 || line.lateFiring || line.packingFrom < Infinity
+      const stored = blocks.byJob.get(job)?.lines
+      const hasBlocks = activatesInOrder(job) ? stored?.size : stored?.has(name)
+      if (!isBusy && !hasBlocks) lines!.delete(name)
+    }
+    if (lines?.size === 0) this.byJob.delete(job)
+  }
+}

@@ -1,0 +1,135 @@
+/** Brings the firings of blocks back into memory, shortly before they are needed and as far as they fit. */
+import { isEndedKind, isTimedKind } from '../../core/blocks/block.ts'
+import { activatesInOrder } from '../../core/firings.ts'
+import { hasRoomToUnpack } from '../../core/limits.ts'
+import type { Block, Job } from '../../core/state.ts'
+import { isRowError, type Failures } from '../eviction/failures.ts'
+import type { EvictionPorts } from '../eviction/ports.ts'
+import type { BlockRows, Entry } from './block-rows.ts'
+import { isInLine, sizeOfFiring, type Head } from './candidates.ts'
+import type { Line, Lines } from './lines.ts'
+
+export interface UnpackerPorts extends EvictionPorts {
+  readonly rows: BlockRows
+  readonly lines: Lines
+  readonly failures: Failures
+  readonly countLoads: (count: number) => void
+}
+
+/** A block, and which of its firings are wanted. */
+export interface Load {
+  readonly block: Block
+  readonly pick: (entries: Entry[]) => Entry[]
+  readonly line?: Line
+}
+
+/** The number of a job's due blocks that are loaded together. */
+const maxDueBlocks = 4
+
+export class Unpacker {
+  readonly #ports: UnpackerPorts
+
+  constructor(ports: UnpackerPorts) {
+    this.#ports = ports
+  }
+
+  /** Returns what the job needs now. */
+  plan(job: Job, head: Head): Load[] {
+    const { host, failures } = this.#ports
+    const own = host.state.blocks.byJob.get(job)
+    if (own === undefined || !job.backlog?.evictedCount) return []
+    const isReadable = (block: Block): boolean => !failures.blocks.has(block)
+    const hasRoom = hasRoomToUnpack(host.state, host.limits, job)
+    if (host.limits.evictAfterMs === 0 && hasRoom) {
+      const [block] = own.filter(isReadable, true)
+      return block ? [{ block, pick: (entries) => entries }] : []
+    }
+    const loads = [...this.#planLines(job, head, hasRoom), ...(hasRoom ? this.#planDue(job) : [])]
+    const dead = job.backlog.deadCount === 0 && own.others.get('dead')?.values().find(isReadable)
+    return dead ? [...loads, { block: dead, pick: (entries) => entries.slice(0, 1) }] : loads
+  }
+
+  /** Returns whether anything has changed. Throws what the table and the journal throw. */
+  async load(load: Load): Promise<boolean> {
+    try {
+      await this.unpack(load)
+      return true
+    } catch (error) {
+      if (!isRowError(error)) throw error
+      return this.#ports.failures.blocks.has(load.block)
+    }
+  }
+
+  /** Like {@link load}, but it also throws if the row is missing or damaged. */
+  async unpack({ block, pick, line }: Load): Promise<void> {
+    const { host, rows, countLoads } = this.#ports
+    const entries = await rows.read(block)
+    if (entries.length === 0 || isEndedKind(block.kind)) return
+    const picked = new Set(pick(entries))
+    const times = isTimedKind(block.kind)
+      ? entries.filter((one) => !picked.has(one)).map(({ at }) => at)
+      : []
+    const lastId = [...picked].at(-1)?.id ?? 0
+    const firings = Array.from(picked, ({ bytes }) => bytes)
+    const at = times.length === 0 ? 0 : Math.min(...times)
+    const isLate = block.kind === 'queued' && !activatesInOrder(block.job)
+    if (line !== undefined) line.loadedUpTo = Math.max(line.loadedUpTo, lastId)
+    if (line !== undefined) line.isUnpackingLate = isLate
+    try {
+      countLoads(await host.writer.submit('unpack', { write: block.write, at, firings }))
+    } finally {
+      if (line !== undefined && isLate) {
+        line.isUnpackingLate = false
+        line.lateFiring = host.state.firings.get(lastId) ?? line.lateFiring
+      }
+    }
+  }
+
+  #planLines(job: Job, head: Head, hasRoom: boolean): Load[] {
+    const { host, lines, tuning } = this.#ports
+    const { state, limits, roster } = host
+    const names = [...state.blocks.of(job).lines.keys()]
+    if (names.length === 0) return []
+    for (const name of activatesInOrder(job) ? [''] : names) lines.lineOf(job, name)
+    const isServed = !job.isPaused && job.version > 0 && roster.workersOf(job).length > 0
+    const waiting = job.backlog!.firings.values().filter(isInLine)
+    const byLine = Map.groupBy(waiting, (firing) => lines.nameOf(firing))
+    const loads: Load[] = []
+    for (const [name, line] of lines.byJob.get(job)!) {
+      const block = lines.findFirstBlock(job, name)
+      const end = lines.findHeadEnd(job, name)
+      if (block === undefined) continue
+      // It waits for older firings of another line, or for the late firing to start.
+      if (block.firstId > end && (block.kind === 'ready' || !line.lateFiring)) continue
+      const inHead = byLine.get(name)?.filter(({ id }) => id < end) ?? []
+      const sizeBytes = inHead.reduce((sum, firing) => sum + sizeOfFiring(firing), 0)
+      // A line that moves quickly gets more than its share.
+      line.headCount = Math.max(head.count, Math.min(4 * line.startCount, tuning.maxWokenCount))
+      const isEmpty = inHead.length === 0 && state.sizeBytes < limits.maxOpenBytes
+      const isLow = 2 * inHead.length <= line.headCount && 2 * sizeBytes <= head.sizeBytes
+      const isWanted = isServed ? isEmpty || (isLow && hasRoom) : isEmpty && hasRoom
+      line.startCount = 0
+      if (!isWanted || (!isServed && block.sizeBytes > block.count * head.sizeBytes)) continue
+      const count = isServed ? Math.max(line.headCount - inHead.length, 1) : 1
+      loads.push({ block, line, pick: (entries) => entries.slice(0, count) })
+    }
+    return loads
+  }
+
+  /** A due block gives up what is due within some seconds, so that it is not read for each firing. */
+  #planDue(job: Job): Load[] {
+    const { host, tuning, failures } = this.#ports
+    const { others } = host.state.blocks.of(job)
+    const loads: Load[] = []
+    for (const kind of ['retrying', 'deferred', 'revived'] as const) {
+      const now = kind === 'retrying' ? host.steadyMs : host.now
+      const isDue = (one: Block) => one.at <= now + tuning.leadMs && !failures.blocks.has(one)
+      const due = [...(others.get(kind) ?? [])].filter(isDue)
+      const until = kind === 'revived' ? Infinity : now + Math.max(tuning.minWaitMs, tuning.leadMs)
+      const pick = (entries: Entry[]) => entries.filter(({ at }) => at <= until)
+      due.sort((one, other) => one.at - other.at || one.firstId - other.firstId)
+      for (const block of due.slice(0, maxDueBlocks)) loads.push({ block, pick })
+    }
+    return loads
+  }
+}
