@@ -5,7 +5,8 @@
  *     calls        jobs per CPU second, against BullMQ and pg-boss
  *     single       the same with one enqueue at a time, against BullMQ and bare Node
  *     tracing      the CPU time of a job with and without traces
- *     backlog      waiting jobs and open sagas, at a usual size and at ten times that size
+ *     backlog      waiting jobs and open sagas, at a usual size and at ten times that size,
+ *                  and then one and ten million waiting jobs
  *     cron         100,000 jobs of which 1,000 fire each second: delay and memory
  *     small-heap   the same with V8 flags that limit the heap
  *     snapshot     the snapshot and the restart of those jobs

@@ -2,7 +2,7 @@
  * Measures waiting jobs and open sagas at two sizes, of which one is ten times the other. Equal
  * figures per item mean linear growth. CPU time and memory are the control plane's.
  */
-import { inLanes, type BenchOptions, type Report } from '@settee/bench'
+import { inLanes, type BenchOptions, type Figures, type Report } from '@settee/bench'
 import { addRounds, inTurns } from '@settee/bench/rounds'
 import { eventually } from '@settee/interop/report'
 import { createApp, defineSaga, jobs, orchestrate, sagaEvent, sagas } from 'settee'
@@ -38,6 +38,46 @@ export async function measureBacklogs(report: Report, options: BenchOptions): Pr
       }
     }
   }
+  for (const count of options.quick ? [1000] : [1_000_000, 10_000_000])
+    await measureDeepBacklog(report, count)
+}
+
+/** Fills a new control plane once, restarts it, and lets one worker drain it. */
+export async function measureDeepBacklog(report: Report, count: number): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const dataDir = await makeDataDir(stack)
+  const add = (phase: string, figures: Figures): void =>
+    report.add({ ...label, case: `${count.toLocaleString('en')} waiting jobs, ${phase}`, figures })
+  const readLiveMiB = async (server: Server) => (await server.ask<number>('liveBytes')) / 2 ** 20
+  async function measure(server: Server, work: () => Promise<void>): Promise<Figures> {
+    const [startMs, startUs] = [performance.now(), await server.cpuUs()]
+    await work()
+    return {
+      opsPerSecond: (1000 * count) / (performance.now() - startMs),
+      cpuUsPerOp: ((await server.cpuUs()) - startUs) / count,
+      peakMiB: await server.ask<number>('peakMiB'),
+      liveMiB: await readLiveMiB(server),
+    }
+  }
+  {
+    await using filling = new AsyncDisposableStack()
+    const server = await startServer(filling, dataDir, ['--expose-gc'])
+    const backlog = await startJobs(filling, server)
+    await backlog.fill(1)
+    await backlog.drain(1)
+    add('before', { liveMiB: await readLiveMiB(server) })
+    add('filling', await measure(server, () => backlog.fill(count)))
+  }
+  const startMs = performance.now()
+  const server = await startServer(stack, dataDir, ['--expose-gc'])
+  const maxMs = performance.now() - startMs
+  await server.ask('forgetIds')
+  add('after a restart', { maxMs, liveMiB: await readLiveMiB(server) })
+  const drain = async (): Promise<void> => {
+    await startWorker(stack, server)
+    await untilNone(server, 'openCount', patienceMs + count / 2)
+  }
+  add('draining', await measure(server, drain))
 }
 
 async function measureRound(server: Server, backlog: Backlog, count: number) {
@@ -102,6 +142,10 @@ function repeat(count: number, work: (i: number) => Promise<unknown>): Promise<v
   return inLanes(256, (i) => i < count, work)
 }
 
-function untilNone(server: Server, name: 'openCount' | 'runCount'): Promise<void> {
-  return eventually(`${name} is 0`, async () => (await server.ask(name)) === 0, patienceMs)
+function untilNone(
+  server: Server,
+  name: 'openCount' | 'runCount',
+  maxMs = patienceMs,
+): Promise<void> {
+  return eventually(`${name} is 0`, async () => (await server.ask(name)) === 0, maxMs)
 }

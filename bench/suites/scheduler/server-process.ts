@@ -51,9 +51,15 @@ reportReady(
     runCount: () => state.leases.size,
     /** Needs the flag --expose-gc. */
     liveBytes() {
+      // The second collection waits until the first has freed its buffers.
       gc!()
-      return process.memoryUsage().heapUsed
+      gc!()
+      const { heapUsed, arrayBuffers } = process.memoryUsage()
+      return heapUsed + arrayBuffers
     },
+    /** Drops the ids that are remembered only for ten minutes, as if those had passed. */
+    forgetIds: () => state.recentCalls.advance(state.steadyMs + 12 * 60_000),
+    peakMiB: () => process.resourceUsage().maxRSS / 1024,
     addCron: (count: number) => addAll(count, cronOf),
     async addBurst(count: number, at: string) {
       await catalog.edit('beside', { fixedRateMs: 100, overlap: 'beside', catchUp: 'all' })

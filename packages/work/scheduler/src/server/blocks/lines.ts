@@ -55,7 +55,10 @@ export class Lines {
     const { job, trace } = firing
     const hasTurns = (job.version === 0 || job.policy.limit !== undefined) && !activatesInOrder(job)
     if (!hasTurns || !trace.includes(limitKeyHeader)) return this.sharedNameOf(firing)
-    return this.sharedNameOf(firing) + this.#limitKeys.getOrInsertComputed(firing, () => readLimitKey(trace))
+    return (
+      this.sharedNameOf(firing) +
+      this.#limitKeys.getOrInsertComputed(firing, () => readLimitKey(trace))
+    )
   }
 
   nameOf(firing: Firing): string {
