@@ -98,12 +98,19 @@ export function totalShortageOf(state: State, limits: Limits): string {
 const weights = { packedFiring: 0.1, block: 10, key: 4 }
 
 /** Whether more firings may be evicted. */
-export function hasRoomInTable({ stubs, blocks }: State, { maxEvicted = 0 }: Limits): boolean {
-  let size = stubs.size + weights.packedFiring * blocks.openCount
-  size += weights.block * (blocks.byWrite.size - blocks.ended.size)
+export function hasRoomInTable(state: State, { maxEvicted = 0 }: Limits): boolean {
+  const { stubs, blocks } = state
+  const blockCount = blocks.byWrite.size - blocks.ended.size
+  const packed = weights.packedFiring * blocks.openCount + weights.block * blockCount
+  return stubs.size + packed + weights.key * countPackedKeys(state) < maxEvicted
+}
+
+/** Returns an upper bound of the keys whose holders are in blocks. */
+export function countPackedKeys({ blocks }: State): number {
+  let count = 0
   for (const { keys, backlog } of blocks.openCount > 0 ? blocks.byJob.keys() : [])
-    size += weights.key * Math.min(keys?.byKey.size ?? 0, backlog?.evictedCount ?? 0)
-  return size < maxEvicted
+    count += Math.min(keys?.byKey.size ?? 0, backlog?.evictedCount ?? 0)
+  return count
 }
 
 /** Returns the end of a sentence about a limit, if that is reached because eviction has stopped. */

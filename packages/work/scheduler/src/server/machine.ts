@@ -6,6 +6,7 @@ import { applyRecord } from '../core/apply.ts'
 import { journalRecord, type JournalRecord } from '../core/commands.ts'
 import { stubBytes } from '../core/eviction/stub-page.ts'
 import { keptIdBytes } from '../core/kept-ids.ts'
+import { countPackedKeys } from '../core/limits.ts'
 import { readSnapshot, writeSnapshot } from '../core/snapshot.ts'
 import { State } from '../core/state.ts'
 
@@ -13,7 +14,8 @@ export interface Machine extends InternalStateMachine<JournalRecord, readonly nu
   readonly state: State
 }
 
-const minStubsWithoutThread = 10_000
+const packedFiringBytes = 4
+const minEvictedWithoutThread = 10_000
 const maxItemsWithoutThread = 50_000
 const maxBytesWithoutThread = 48 * 2 ** 20
 
@@ -21,12 +23,16 @@ const maxBytesWithoutThread = 48 * 2 ** 20
  * A snapshot of such a state mostly copies bytes, which blocks the event loop only briefly. A thread
  * would need memory for two more copies of the state.
  */
-function consistsOfStubs({ stubs, firings, jobs, ended, sizeBytes, histories }: State): boolean {
-  if (stubs.size < minStubsWithoutThread) return false
+function isMostlyEvicted(state: State): boolean {
+  const { stubs, blocks, firings, jobs, ended, sizeBytes, histories } = state
+  if (stubs.size + blocks.openCount < minEvictedWithoutThread) return false
   const maxBytes = maxBytesWithoutThread + stubs.size * stubBytes
-  if (sizeBytes + (histories?.sizeBytes ?? 0) > maxBytes) return false
+  if (sizeBytes + blocks.outcomeBytes + (histories?.sizeBytes ?? 0) > maxBytes) return false
   const endedCount = ended.values().reduce((sum, { length }) => sum + length, 0)
-  return firings.size + jobs.size + endedCount <= maxItemsWithoutThread
+  return (
+    firings.size + jobs.size + endedCount + blocks.outcomes.size + countPackedKeys(state) <=
+    maxItemsWithoutThread
+  )
 }
 
 export function createMachine(rememberedCalls?: number): Machine {
@@ -34,7 +40,9 @@ export function createMachine(rememberedCalls?: number): Machine {
   const source = { module: import.meta.url, create: 'createMachine', options: rememberedCalls }
   // A writer that grows would hold the stubs twice. Memory that it does not use stays untouched.
   const countRowBytes = (): number =>
-    state.stubs.size * stubBytes + state.keptIds.countAt(0) * keptIdBytes
+    state.stubs.size * stubBytes +
+    state.blocks.openCount * packedFiringBytes +
+    state.keptIds.countAt(0) * keptIdBytes
   const estimateBytes = (): number => Math.min(4096 + 3 * countRowBytes(), 2 ** 30)
   const machine: Machine = {
     state,
@@ -53,6 +61,6 @@ export function createMachine(rememberedCalls?: number): Machine {
         state,
       ),
   }
-  const get = () => (consistsOfStubs(state) ? undefined : source)
+  const get = () => (isMostlyEvicted(state) ? undefined : source)
   return Object.defineProperty(machine, 'source', { get, enumerable: true })
 }

@@ -3,7 +3,7 @@ import type { BlockKind } from '../../core/blocks/block.ts'
 import { sizeOfOutcome } from '../../core/blocks/outcomes.ts'
 import { activatesInOrder } from '../../core/firings.ts'
 import type { Firing, Job } from '../../core/state.ts'
-import type { EvictionPorts } from '../eviction/ports.ts'
+import type { EvictionHost, EvictionPorts } from '../eviction/ports.ts'
 import { timeOf } from './block-rows.ts'
 import type { Lines } from './lines.ts'
 
@@ -48,6 +48,10 @@ export function isInLine({ phase, cause, runs }: Firing): boolean {
   )
 }
 
+export function isServed({ roster }: EvictionHost, job: Job): boolean {
+  return !job.isPaused && job.version > 0 && roster.workersOf(job).length > 0
+}
+
 export class Candidates {
   readonly #ports: EvictionPorts
   readonly #lines: Lines
@@ -75,12 +79,12 @@ export class Candidates {
     const deadHead = { ...head, count: Math.min(head.count, maxDeadHeadCount) }
     add('dead', '', dead.slice(Math.max(countFitting(dead, deadHead), 1)))
     const waiting = [...(byKind.get('queued') ?? []), ...(byKind.get('ready') ?? [])].sort(byId)
-    const isServed = !job.isPaused && this.#ports.host.roster.workersOf(job).length > 0
+    const minCount = Number(isServed(this.#ports.host, job))
     for (const [name, firings] of this.#groupByLine(job, waiting)) {
       const end = this.#lines.findHeadEnd(job, name)
       const count = Math.max(head.count, this.#lines.byJob.get(job)?.get(name)?.headCount ?? 0)
       const inHead = firings.filter(({ id }) => id < end)
-      const keptCount = Math.max(countFitting(inHead, { ...head, count }), Number(isServed))
+      const keptCount = Math.max(countFitting(inHead, { ...head, count }), minCount)
       const rest = firings.slice(Math.min(keptCount, inHead.length))
       // A block never has both the end of the head and the tail, between which the others belong.
       for (const part of Map.groupBy(rest, ({ id }) => id < end).values())

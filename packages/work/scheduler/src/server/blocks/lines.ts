@@ -7,9 +7,9 @@
  * whose options make its firings wait for each other has only one, and `activateQueued` keeps its order.
  */
 import { activatesInOrder } from '../../core/firings.ts'
+import { readLimitKey } from '../../core/permits/limit-key.ts'
 import type { Block, Firing, Job } from '../../core/state.ts'
 import { limitKeyHeader } from '../../protocol/limit.ts'
-import { readLimitKey } from '../permits/run-permits.ts'
 import type { Failures } from '../eviction/failures.ts'
 import type { EvictionHost } from '../eviction/ports.ts'
 
@@ -104,7 +104,7 @@ export class Lines {
 
   /** Gives the dispatcher the firings that have reached the head, and forgets the lines that have ended. */
   release(job: Job, resume: (firing: Firing) => void): void {
-    const { firings, blocks } = this.#host.state
+    const { firings } = this.#host.state
     const lines = this.byJob.get(job)
     for (const [name, line] of lines ?? []) {
       const { lateFiring: late, held } = line
@@ -117,11 +117,14 @@ export class Lines {
         held.delete(firing)
         if (!isGone && this.admit(firing)) resume(firing)
       }
-      const isBusy = held.size > 0 || line.lateFiring || line.packingFrom < Infinity
-      const stored = blocks.byJob.get(job)?.lines
-      const hasBlocks = activatesInOrder(job) ? stored?.size : stored?.has(name)
-      if (!isBusy && !hasBlocks) lines!.delete(name)
+      if (this.#hasEnded(job, name, line)) lines!.delete(name)
     }
     if (lines?.size === 0) this.byJob.delete(job)
+  }
+
+  #hasEnded(job: Job, name: string, line: Line): boolean {
+    if (line.held.size > 0 || line.lateFiring || line.packingFrom < Infinity) return false
+    const stored = this.#host.state.blocks.byJob.get(job)?.lines
+    return !(activatesInOrder(job) ? stored?.size : stored?.has(name))
   }
 }

@@ -2,11 +2,11 @@
 import { isEndedKind, isTimedKind } from '../../core/blocks/block.ts'
 import { activatesInOrder } from '../../core/firings.ts'
 import { hasRoomToUnpack } from '../../core/limits.ts'
-import type { Block, Job } from '../../core/state.ts'
+import type { Block, Firing, Job } from '../../core/state.ts'
 import { isRowError, type Failures } from '../eviction/failures.ts'
 import type { EvictionPorts } from '../eviction/ports.ts'
 import type { BlockRows, Entry } from './block-rows.ts'
-import { isInLine, sizeOfFiring, type Head } from './candidates.ts'
+import { isInLine, isServed, sizeOfFiring, type Head } from './candidates.ts'
 import type { Line, Lines } from './lines.ts'
 
 export interface UnpackerPorts extends EvictionPorts {
@@ -86,12 +86,10 @@ export class Unpacker {
   }
 
   #planLines(job: Job, head: Head, hasRoom: boolean): Load[] {
-    const { host, lines, tuning } = this.#ports
-    const { state, limits, roster } = host
-    const names = [...state.blocks.of(job).lines.keys()]
+    const { host, lines } = this.#ports
+    const names = [...host.state.blocks.of(job).lines.keys()]
     if (names.length === 0) return []
     for (const name of activatesInOrder(job) ? [''] : names) lines.lineOf(job, name)
-    const isServed = !job.isPaused && job.version > 0 && roster.workersOf(job).length > 0
     const waiting = job.backlog!.firings.values().filter(isInLine)
     const byLine = Map.groupBy(waiting, (firing) => lines.nameOf(firing))
     const loads: Load[] = []
@@ -102,18 +100,26 @@ export class Unpacker {
       // It waits for older firings of another line, or for the late firing to start.
       if (block.firstId > end && (block.kind === 'ready' || !line.lateFiring)) continue
       const inHead = byLine.get(name)?.filter(({ id }) => id < end) ?? []
-      const sizeBytes = inHead.reduce((sum, firing) => sum + sizeOfFiring(firing), 0)
-      // A line that moves quickly gets more than its share.
-      line.headCount = Math.max(head.count, Math.min(4 * line.startCount, tuning.maxWokenCount))
-      const isEmpty = inHead.length === 0 && state.sizeBytes < limits.maxOpenBytes
-      const isLow = 2 * inHead.length <= line.headCount && 2 * sizeBytes <= head.sizeBytes
-      const isWanted = isServed ? isEmpty || (isLow && hasRoom) : isEmpty && hasRoom
-      line.startCount = 0
-      if (!isWanted || (!isServed && block.sizeBytes > block.count * head.sizeBytes)) continue
-      const count = isServed ? Math.max(line.headCount - inHead.length, 1) : 1
-      loads.push({ block, line, pick: (entries) => entries.slice(0, count) })
+      const count = this.#countWanted(block, line, inHead, head, hasRoom)
+      if (count > 0) loads.push({ block, line, pick: (entries) => entries.slice(0, count) })
     }
     return loads
+  }
+
+  /** A job that cannot run keeps one small firing in memory, which shows operators why it waits. */
+  #countWanted(block: Block, line: Line, inHead: Firing[], head: Head, hasRoom: boolean): number {
+    const { host, tuning } = this.#ports
+    const { state, limits } = host
+    // A line that moves quickly gets more than its share.
+    line.headCount = Math.max(head.count, Math.min(4 * line.startCount, tuning.maxWokenCount))
+    line.startCount = 0
+    const isEmpty = inHead.length === 0
+    if (!isServed(host, block.job))
+      return Number(isEmpty && hasRoom && block.sizeBytes < block.count * head.sizeBytes)
+    const sizeBytes = inHead.reduce((sum, firing) => sum + sizeOfFiring(firing), 0)
+    const isLow = 2 * inHead.length <= line.headCount && 2 * sizeBytes <= head.sizeBytes
+    const isStarved = isEmpty && state.sizeBytes - state.deadBytes < limits.maxOpenBytes
+    return (isLow && hasRoom) || isStarved ? line.headCount - inHead.length : 0
   }
 
   /** A due block gives up what is due within some seconds, so that it is not read for each firing. */

@@ -1,9 +1,8 @@
 /** The claims of ordinary jobs. They follow from the ready and leased runs, so none is stored. */
 import { priorityOf } from '../../core/lanes.ts'
+import { readLimitKey } from '../../core/permits/limit-key.ts'
 import type { RunAdmission } from '../../core/planner.ts'
 import type { ShardRun } from '../../core/state.ts'
-import { readHeaders } from '../../protocol/attributes.ts'
-import { limitKeyHeader, maxLimitKeyLength } from '../../protocol/limit.ts'
 import type { Claim, Claimant, ClaimTable } from './claim-table.ts'
 import type { LimitOwner } from './limit-owner.ts'
 import type { PermitHost } from './ports.ts'
@@ -105,8 +104,3 @@ export class RunPermits implements RunAdmission {
 }
 
 const hasNoWorker = (): boolean => false
-
-export function readLimitKey(trace: string): string {
-  const header = trace.includes(limitKeyHeader) ? readHeaders(trace)[limitKeyHeader] : undefined
-  return typeof header === 'string' ? header.slice(0, maxLimitKeyLength).toWellFormed() : ''
-}
