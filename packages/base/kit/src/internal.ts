@@ -42,6 +42,7 @@ export { findKeyConflict, prepareCall, type PreparedCall } from './request/call-
 export { checkUnchanged } from './request/changed-effects.ts'
 export { mayBeInLoop } from './request/call-site.ts'
 export { findKeyScope } from './request/idempotency-key.ts'
+export { describeContent } from './request/content-text.ts'
 export { repetitionError, repetitionErrors } from './request/repetition-errors.ts'
 export { branchError } from './request/branch-errors.ts'
 export { callOutsideTransaction, findWriteRefusal, withoutXid } from './request/outside-writes.ts'

@@ -5,9 +5,10 @@ import { consume, type ConsumeOptions, type Handler, type Topic } from '@settee/
 import { serve, type HandlersOf, type ServeOptions } from '@settee/rpc/internal'
 import { schedule } from '@settee/scheduler/internal'
 import type {
-  Handler as JobHandler,
+  BatchOptions,
+  DeclaredOptions,
+  HandlerFor,
   Job as JobDefinition,
-  ScheduleOptions,
 } from '@settee/scheduler/internal'
 import {
   checkDefinition,
@@ -77,12 +78,18 @@ export function Consume<Body>(
  * async settle(run: Run) { … }
  * ```
  */
-export function Job<Payload = void>(
-  jobOrName: JobDefinition<Payload> | string,
-  options: ScheduleOptions<Payload> = {},
-): TypedMethodDecorator<JobHandler<Payload>> {
+export function Job<
+  Payload = void,
+  Result = unknown,
+  Batch extends BatchOptions | undefined = undefined,
+>(
+  jobOrName: JobDefinition<Payload, Result> | string,
+  options?: DeclaredOptions<Payload, Batch>,
+): TypedMethodDecorator<HandlerFor<Payload, Result, Batch>> {
   if (typeof jobOrName !== 'string') checkDefinition('@Job()', 'job() or a name', jobOrName)
-  return decorateMethod('@Job', (handle) => schedule(jobOrName, options, handle))
+  return decorateMethod('@Job', (handle) =>
+    schedule<unknown>(jobOrName, (options ?? {}) as object, handle),
+  )
 }
 
 /**

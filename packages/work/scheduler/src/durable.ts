@@ -12,12 +12,12 @@ export {
   identifyTransaction,
   withinTransaction,
 } from '@settee/tx/internal/resource'
-export { checkConfirmed, jobClientOf } from './client/jobs.ts'
-export type { EnqueueTransport, SignalBranches } from './client/jobs.ts'
+export { jobClientOf, type EnqueueTransport } from './client/enqueuer.ts'
+export { checkConfirmed, type SignalBranches } from './client/job-branch.ts'
 export { encodeJobTrace } from './client/job-trace.ts'
 export { configOf, linkOf } from './client/link.ts'
 export { HandledRun, NotAttemptedError, type Attempt } from './client/run.ts'
-export { checkId, checkPayload, findNewIdProblem } from './protocol/call.ts'
+export { checkId, checkSmallPayload, findNewIdProblem } from './protocol/call.ts'
 export { fitsHeader, toHeaderKey } from './protocol/header-keys.ts'
 export {
   endedProblem,

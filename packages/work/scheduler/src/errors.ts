@@ -35,6 +35,10 @@ export const jobErrors = {
     retryable: false,
     summary: 'The abort reason of `run.signal`. `details.why` says why the run was stopped.',
   },
+  SETTEE_JOB_FAILED: {
+    retryable: false,
+    summary: 'The firing whose result was awaited is dead or was cancelled.',
+  },
   SETTEE_JOB_CONFLICT: {
     retryable: true,
     summary: 'The job was changed concurrently, or its state does not allow this operation.',

@@ -53,6 +53,7 @@ export const reasonTemplates = {
   denied: 'the access rules allow no connected worker of application "{app}" to run it',
   stopped: 'the application that has stored its schedule has lost the right to it',
   busyWorkers: 'all workers of application "{app}" are busy',
+  newerCode: 'no connected worker of application "{app}" understands its payload',
   concurrency: 'the job is at its concurrency limit of {limit}',
   isolation: 'a worker died, and its runs are retried one at a time',
   group: 'group "{group}" is at its concurrency limit of {limit}',
@@ -77,7 +78,7 @@ export const reasonTemplates = {
   unusual: 'it usually takes {seconds} s',
   nearTimeout: 'more than half of the timeout of {seconds} s has passed',
   timeout: 'the attempt timed out',
-  cancelled: 'an operator cancelled it',
+  cancelled: 'an operator or an application cancelled it',
   dropped: 'an operator dropped it when resuming the job',
   replaced: 'a later firing replaced it',
 } as const

@@ -33,6 +33,8 @@ export const jobMessages = defineMessages(
       '任务 {jobs} 的调度时间已更改，且不久前已触发过，为避免重复执行，{time} 没有触发；如需执行请重试触发 {firing}，否则取消它',
     'incident.disputed':
       '应用正在运行的版本为任务 {jobs} 声明了不同的调度时间，只有最后启动的进程的声明生效；请完成发布或回滚',
+    'incident.newerCode':
+      '任务 {jobs} 的触发正在等待，因为已连接的执行器都无法理解它们：“{reason}”；请部署能理解它们的代码，或取消它们',
     'incident.table': '存放等待中任务的表无法使用，其中的任务会被推迟：“{problem}”',
     'incident.missingRow':
       '任务 {jobs} 的触发 {firing} 在表 settee_row 中的行已丢失；从备份恢复该行后它会继续，或用 settee job cancel 放弃它',

@@ -278,6 +278,7 @@ export const whyMessages = defineMessages(reasonTemplates, {
   behind: '调度器正在处理积压',
   away: '调度器未运行',
   rescheduled: '调度时间已更改',
+  newerCode: '应用“{app}”已连接的执行器都无法理解它的参数',
   isolation: '有执行器异常退出，其运行正在逐个重试',
   forgotten: '原因已无法确定',
   unplanned: '无法计算调度时间：“{problem}”',
@@ -287,7 +288,7 @@ export const whyMessages = defineMessages(reasonTemplates, {
   unusual: '通常只需 {seconds} 秒',
   nearTimeout: '已超过超时时间 {seconds} 秒的一半',
   timeout: '本次尝试已超时',
-  cancelled: '已被运维人员取消',
+  cancelled: '已被运维人员或应用取消',
   dropped: '运维人员在恢复任务时选择了不再触发',
   replaced: '被之后的触发覆盖',
 })

@@ -102,7 +102,8 @@ export function isRefusal(thrown: unknown, refusesOn: readonly string[] = []): b
 export function isDecision(error: unknown): boolean {
   if (!isSetteeError(error)) return false
   return (
-    isExpectedError(error) || ['SETTEE_SAGA_FAILED', 'SETTEE_WORKFLOW_FAILED'].includes(error.code)
+    isExpectedError(error) ||
+    ['SETTEE_JOB_FAILED', 'SETTEE_SAGA_FAILED', 'SETTEE_WORKFLOW_FAILED'].includes(error.code)
   )
 }
 

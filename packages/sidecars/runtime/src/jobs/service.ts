@@ -4,7 +4,7 @@ import { statusOf } from '@settee/grpc/internal'
 import { currentContext, isSetteeError, messageOf, sleep } from '@settee/kit/internal'
 import type { Run } from '@settee/scheduler/internal'
 import {
-  checkPayload,
+  checkSmallPayload,
   configOf,
   createLink,
   NotAttemptedError,
@@ -61,7 +61,7 @@ export class Jobs {
   async schedule(job: JobDefinition, overwrites: boolean): Promise<void> {
     const own = { handler, overwrites, requestId: randomUUID(), payload: JSON.stringify(job) }
     const request = { ...this.#nameOf(job.name), ...translateJob(job), ...own }
-    checkPayload(request.job, request.payload)
+    checkSmallPayload(request.job, request.payload)
     if (await change(() => this.#link.putJob(request))) return
     throw runtimeError(
       'SETTEE_RUNTIME_BAD_REQUEST',

@@ -20,7 +20,7 @@ export const orchestrateOptionNames = {
  * These limits of the job are generous because steps have their own limits. An attempt of the job
  * fails only when its process dies.
  */
-export const jobLimits: ScheduleOptions<never> = {
+export const jobLimits: Omit<ScheduleOptions<never>, 'next' | 'onFailure'> = {
   workerConcurrency: 64,
   maxAttempts: 20,
   backoff: { maxMs: 2000 },

@@ -14,7 +14,7 @@ import type {
 import { isSetteeError } from '@settee/kit/internal'
 import type { Enqueued } from '@settee/scheduler/internal'
 import {
-  checkPayload,
+  checkSmallPayload,
   jobClientOf,
   linkOf,
   type EnqueueTransport,
@@ -39,7 +39,7 @@ const sagaKind: DurableKind = {
   error: (cause, message, options) => sagaError(`SETTEE_SAGA_${cause}`, message, options),
   encodeSignal(job, signal) {
     const text = writeValue(signal)!
-    checkPayload(job, text)
+    checkSmallPayload(job, text)
     return text
   },
   statuses: ['running', 'succeeded', 'compensated', 'failed', 'cancelled'],
@@ -68,7 +68,7 @@ export class SagaClient {
     { attributes, ...options }: SagaStartOptions,
   ): Promise<Enqueued> {
     const payload = encodePayload('a payload', input)
-    checkPayload(job.name, payload)
+    checkSmallPayload(job.name, payload)
     const transport: EnqueueTransport = {
       prepare: async (call) => this.#client.addAttributes({ ...call, payload }, attributes),
       send: (call) => linkOf(this.#ctx).enqueue(call),

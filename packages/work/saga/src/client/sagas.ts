@@ -25,7 +25,7 @@ const maxTrackedStarts = 10_000
 export function sagas(ctx: AppContext): Sagas {
   checkContext('sagas()', ctx)
   return ctx.share(sagasKey, () => {
-    const { jobs, signals } = jobClientOf(ctx)
+    const { enqueueWith, signals } = jobClientOf(ctx)
     const starts = new Map<string, true>()
     signals.confirms.set('saga', async (delivery: Delivery) => (await loading).confirm(delivery))
     let client: SagaClient | undefined
@@ -48,7 +48,7 @@ export function sagas(ctx: AppContext): Sagas {
         const started =
           options && Object.hasOwn(options, 'attributes')
             ? trackWork<Enqueued>('a start of a saga', call('start', [job, payload, options]))
-            : jobs.enqueue(job, payload, options)
+            : enqueueWith(undefined, job, payload, options)
         if (xid === undefined) return started
         return started.then((result) => {
           remember(starts, maxTrackedStarts, `${xid} ${graph.name} ${result.id}`, true)

@@ -60,6 +60,7 @@ const minDelayMs = 2000
 const incidentDelaysMs: Readonly<Record<string, number>> = {
   unserved: incidentDelayMs,
   undeclared: incidentDelayMs,
+  newerCode: incidentDelayMs,
   disputed: 15 * 60_000,
 }
 
@@ -220,6 +221,7 @@ export class JobMonitor {
   #updateIncidents(findings: Findings): void {
     const { steadyMs } = this.#scheduler
     const incidents = [...this.#schedulerIncidents(), ...this.#missedTimeIncidents()]
+    incidents.push(...this.#newerCodeIncidents())
     for (const [problemKind, byCause] of findings) {
       const causes = problemKind === 'unserved' ? this.#mergeByApp(byCause) : byCause
       for (const [cause, finding] of causes)
@@ -294,6 +296,25 @@ export class JobMonitor {
         ...(state.jobs.has(job) && { page: pageOf(job) }),
       }
     }
+  }
+
+  #newerCodeIncidents(): ModuleIncident[] {
+    const { dispatcher, now: since } = this.#scheduler
+    const byJob = Map.groupBy(
+      dispatcher.stuckFirings.unreadableRuns,
+      ({ firing }) => firing.job.name,
+    )
+    return [...byJob].slice(0, maxIncidents).map(([name, [run]]) => {
+      const reason = oneLine(run!.attempts.at(-1)?.reason ?? '')
+      return {
+        id: `job:newerCode:${name}`,
+        kind: 'newerCode',
+        values: { jobs: name, reason },
+        message: `firings of job "${name}" wait, because no connected worker understands them (${reason}); deploy code that does, or cancel them`,
+        since,
+        page: pageOf(name, run!.firing.id),
+      }
+    })
   }
 
   #missedTimeIncidents(): ModuleIncident[] {
@@ -391,7 +412,10 @@ const takeFirst = (group: readonly ModuleIncident[]): ModuleIncident => group[0]
 /** The incidents that are about a whole job, whichever partitions have its firings. */
 export const incidentCombiners: IncidentCombiners = {
   ...Object.fromEntries(
-    [...Object.keys(remedies), 'disputed', 'refused', 'table'].map((kind) => [kind, takeFirst]),
+    [...Object.keys(remedies), 'disputed', 'refused', 'table', 'newerCode'].map((kind) => [
+      kind,
+      takeFirst,
+    ]),
   ),
   dead: combineDead,
 }

@@ -1,6 +1,7 @@
 /**
  * Builds the API views of jobs and firings. All views of one instance use the same current time.
  */
+import { retryPolicyOf } from '../core/retry-policy.ts'
 import { oneLine } from '@settee/kit/internal'
 import type { FiringView, JobView, Mark, ShardView, Why } from '../api.ts'
 import { lateMs, maxMissedCount } from '../core/catch-up.ts'
@@ -240,7 +241,7 @@ export class Views {
 
   #explainRun({ firing, phase, attempt, attempts, stop }: ShardRun, status: Status): Why | null {
     const { job } = firing
-    const { maxAttempts: limit, timeoutMs } = job.policy
+    const { maxAttempts: limit, timeoutMs } = retryPolicyOf(firing)
     const reason = attempts.findLast(hasFailed)?.reason
     if (stop !== '') return buildReason(stop, job)
     if (phase === 'ready') return buildReason(delayCauseOf(this.#scheduler, job, firing), job)

@@ -18,7 +18,9 @@ import {
   type WatchResult,
 } from '../protocol/durable.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
-import { isWorkflowJob } from '../protocol/job-name.ts'
+import { findNewFeature } from '../protocol/call.ts'
+import { jobClientExchanges, type SubmitResponse } from '../protocol/job-client.ts'
+import { isWorkflowJob, managerOf } from '../protocol/job-name.ts'
 import type { ManagedName, ManagedPage, PutRequest } from '../protocol/managed.ts'
 import { JobCaller } from './job-caller.ts'
 import type { HistoryLink } from '../histories/client/link.ts'
@@ -56,7 +58,14 @@ export class FrameLink implements Link {
     return this.#caller.partitions?.partitionOf(token) ?? 0
   }
 
+  /** Like {@link enqueue}, and also tells which firing a call with a key has joined. */
+  submit(call: Call, isCheck = false): Promise<SubmitResponse> {
+    const length = call.payload.length + call.trace.length
+    return this.#caller.bulk(jobClientExchanges.submit, { call, isCheck }, length)
+  }
+
   enqueue(call: Call): Promise<EnqueueVerdict> {
+    if (needsSubmit(call)) return this.submit(call).then(({ verdict }) => verdict)
     // For flow control, the length in characters is a good enough estimate of the size in bytes.
     const send = () =>
       this.#caller.bulk(exchanges.enqueue, call, call.payload.length + call.trace.length)
@@ -65,6 +74,7 @@ export class FrameLink implements Link {
 
   check(call: Call): Promise<EnqueueVerdict> {
     if (isWorkflowJob(call.job)) return this.#histories().then((link) => link.check(call))
+    if (needsSubmit(call)) return this.submit(call, true).then(({ verdict }) => verdict)
     return this.#caller.bulk(exchanges.check, { ...call, trace: '' }, call.payload.length)
   }
 
@@ -114,4 +124,8 @@ export class FrameLink implements Link {
     )
     return this.#historyLink
   }
+}
+
+function needsSubmit(call: Call): boolean {
+  return managerOf(call.job) === undefined && findNewFeature(call) !== undefined
 }

@@ -11,28 +11,30 @@ import { checkName } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 
 /** A job definition, created by {@link job}. */
-export interface Job<Payload = void> {
+export interface Job<Payload = void, Result = unknown> {
   readonly name: string
   /** Validates a payload before it is enqueued and before it is handled. Default: no validation. */
   readonly schema?: StandardSchema<Payload>
+  /** Carries the types, and does not exist at run time. */
+  '~types'?(payload: Payload): Result
 }
 
 /**
- * Defines a job's name and payload type, for both the caller and the worker. A payload can have up
- * to 32 KiB as JSON; Date, Map, Set, bigint and bytes keep their types.
+ * Defines a job's name and the types of its payload and result, for both the caller and the worker.
+ * Each can have up to 4 MiB as JSON; Date, Map, Set, bigint and bytes keep their types.
  *
  * ```ts
- * export const invoice = job<{ orderId: number }>('invoice')
+ * export const invoice = job<{ orderId: number }, { url: string }>('invoice')
  * export const mail = job('mail', { schema: v.object({ to: v.string() }) })
  * ```
  *
  * @param name 1 to 128 letters, digits or `_ . : -`, unique among all applications.
  * @throws SETTEE_JOB_BAD_OPTION.
  */
-export function job<Payload = void>(
+export function job<Payload = void, Result = unknown>(
   name: string,
-  options: Omit<Job<Payload>, 'name'> = {},
-): Job<Payload> {
+  options: Pick<Job<Payload>, 'schema'> = {},
+): Job<Payload, Result> {
   checkName('the name of a job', name)
   checkOptionNames('job()', options, { schema: true }, badOption)
   return { ...options, name }

@@ -1,103 +1,21 @@
-/**
- * Enqueues jobs. Inside a global transaction the request is stored in a branch, and is sent to the
- * scheduler when that branch is confirmed.
- */
-import { randomBytes } from 'node:crypto'
-import { accessDeniedCode, createPrecheck } from '@settee/bolt/internal'
+/** `jobs(ctx)`: the client with which an application enqueues, reads and changes its jobs. */
 import { checkContext, type AppContext } from '@settee/boot/internal'
-import {
-  checkOptionNames,
-  currentContext,
-  idConflict,
-  identifyEffect,
-  isFirstUseInRequest,
-  isSameContent,
-  isSetteeError,
-  numberOption,
-  trackWork,
-} from '@settee/kit/internal'
-import type { Effect, OptionNames, RequestContext } from '@settee/kit/internal'
-import { transactions } from '@settee/tx/internal/client'
-import { createCarriedJoin, defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
-import { instantOf, priorityRange } from '../core/options.ts'
-import { badOption, jobError } from '../errors.ts'
-import { checkCall } from '../protocol/call.ts'
-import type { SignalCall } from '../protocol/durable.ts'
-import { managerOf, parseJobName } from '../protocol/job-name.ts'
-import { checkLimitKey, limitKeyHeader } from '../protocol/limit.ts'
-import { stampOf } from '../protocol/stamp.ts'
-import type { Call, EnqueueVerdict, Link } from '../protocol/worker-api.ts'
+import { checkOptionNames, countRange, currentContext, numberOption } from '@settee/kit/internal'
+import { trackWork } from '@settee/kit/internal'
+import { badOption } from '../errors.ts'
+import { checkKey, checkSmallPayload } from '../protocol/call.ts'
+import { firingSelections, jobClientExchanges, type Change } from '../protocol/job-client.ts'
+import { managerOf } from '../protocol/job-name.ts'
+import { checkSchedule, scheduleNameOf, type ScheduleTimes } from '../protocol/schedule-options.ts'
+import { jobClientOf } from './enqueuer.ts'
+import type { Jobs } from './job-client-types.ts'
+import { checkFiringId, JobReader } from './job-reader.ts'
 import { encodePayload, jobOf, validatePayload, type Job } from './job.ts'
-import { encodeJobTrace } from './job-trace.ts'
 import { linkOf } from './link.ts'
 
-/** Options of {@link Jobs.enqueue}. */
-export interface EnqueueOptions {
-  /**
-   * A deduplication id of up to 200 characters. The id of a job is known until 72 hours after the
-   * job was due, and that of a saga or workflow while the archive has it. By default, a step, job
-   * or consumer derives an id that its next attempt repeats, and other code generates one.
-   */
-  readonly id?: string
-  /** Delay before the job fires. In a transaction it counts from the commit. */
-  readonly delayMs?: number
-  /** The earliest time to fire, by the scheduler's clock. */
-  readonly at?: Date | string
-  /** From 1 to 9; higher runs first. Default: the priority of the job. */
-  readonly priority?: number
-}
+type JobName = Job<unknown> | string
 
-interface JobEnqueueOptions extends EnqueueOptions {
-  /** The key under which the job's `limit` counts this firing and its follow-up jobs. */
-  readonly limitKey?: string
-}
-
-/** The result of {@link Jobs.enqueue}. */
-export interface Enqueued {
-  readonly id: string
-  /**
-   * True if nothing was stored because the id was already known. The first enqueue with that id
-   * will fire or has fired. That first enqueue may be an earlier attempt of this same call, whose
-   * response was lost.
-   */
-  readonly isDuplicate?: true
-}
-
-/** See {@link jobs}. The function can be destructured. */
-export interface Jobs {
-  /**
-   * Resolves when the scheduler has stored the firing durably, even if no worker is running yet.
-   * Inside `tx.run` the job fires if and only if the transaction commits. With a known `id` nothing
-   * is stored, and the result has `isDuplicate`.
-   *
-   * @throws SETTEE_JOB_BAD_OPTION, _BAD_PAYLOAD, _TOO_LARGE, _FULL, _BUSY, _UNREACHABLE: no firing.
-   *   SETTEE_ACCESS_DENIED: no firing, because this service lacks the right `enqueue`.
-   *   SETTEE_ID_CONFLICT: no firing, because the id is known with another payload or time.
-   *   SETTEE_JOB_REFUSED: the firing with this id was cancelled, so nothing fires for it.
-   *   SETTEE_JOB_UNCONFIRMED: the job may fire; enqueue it again with `details.id` as its `id`.
-   */
-  readonly enqueue: <Payload = unknown>(
-    job: Job<Payload> | string,
-    ...rest: undefined extends Payload
-      ? [payload?: NoInfer<Payload>, options?: JobEnqueueOptions]
-      : [payload: NoInfer<Payload>, options?: JobEnqueueOptions]
-  ) => Promise<Enqueued>
-}
-
-const optionNames: OptionNames<EnqueueOptions> = {
-  id: true,
-  delayMs: true,
-  at: true,
-  priority: true,
-}
-const jobOptionNames = { ...optionNames, limitKey: true }
 const jobsKey = Symbol('jobs')
-/**
- * How long a transaction waits to learn whether an id is known. The wait is short so that a
- * transaction can commit while the scheduler is unavailable.
- */
-const checkTimeoutMs = 1000
-const maxTrackedIds = 10_000
 
 /**
  * Returns the job client of an application. Call it while the application starts, not in a handler,
@@ -112,292 +30,105 @@ const maxTrackedIds = 10_000
  */
 export function jobs(ctx: AppContext): Jobs {
   checkContext('jobs()', ctx)
-  return jobClientOf(ctx).jobs
+  const enqueuer = jobClientOf(ctx)
+  return ctx.share(jobsKey, () => ({ value: createJobs(ctx, enqueuer), instance: {} }))
 }
 
-/**
- * The branches that carry signals to durable firings. They belong to the resource of enqueues, so
- * that the same access rules protect them. A context has a `signalId` and no `payload`.
- */
-export interface SignalBranches {
-  join: (context: SignalCall, options: JoinOptions) => Promise<unknown>
-  /** Like `join`, for a branch that must also be told of a rollback. */
-  joinWithCancel: SignalBranches['join']
-  /** Set by the clients that send the signals, by the prefix of their jobs, such as `saga`. */
-  readonly confirms: Map<string, (context: never) => Promise<void>>
-  cancel?: (context: never) => Promise<void>
-}
+function createJobs(ctx: AppContext, enqueuer: ReturnType<typeof jobClientOf>): Jobs {
+  const { branches, enqueueWith, enqueueMany } = enqueuer
+  const reader = new JobReader(ctx, branches)
+  const { caller } = linkOf(ctx)
 
-/** Replaces the parts of an enqueue that cannot handle a large payload. */
-export interface EnqueueTransport {
-  /** Replaces the id of the work as the one that a repeated call has again. */
-  readonly effect?: Effect | undefined
-  /** The caller does not care with which payload the work was started first. */
-  readonly mayExist?: boolean
-  /** Validates the call, and encodes its payload. */
-  readonly prepare: (call: Call, payload: unknown) => Promise<Call>
-  readonly send: (call: Call) => Promise<EnqueueVerdict>
-  readonly join?: (call: Call, options: JoinOptions) => Promise<unknown>
-}
-
-interface JobClient {
-  readonly jobs: Jobs
-  readonly signals: SignalBranches
-  readonly enqueueWith: (
-    transport: EnqueueTransport | undefined,
-    job: Job<unknown> | string,
-    payload: unknown,
-    options?: EnqueueOptions,
-  ) => Promise<Enqueued>
-}
-
-export function jobClientOf(ctx: AppContext): JobClient {
-  return ctx.share(jobsKey, () => ({ value: createJobClient(ctx), instance: {} }))
-}
-
-function createJobClient(ctx: AppContext): JobClient {
-  const signals = { confirms: new Map() } as SignalBranches
-  const { tracer } = ctx
-  const schedulerClient = linkOf(ctx)
-  const idPrefix = `${randomBytes(9).toString('hex')}-`
-  let count = 0
-  const generateId = (): string => idPrefix + count++
-  const generateIdFor = (job: string): string =>
-    schedulerClient.caller.partitions?.pickId(job, generateId) ?? generateId()
-  const enqueueInTransaction = defineEnqueueBranch(ctx, schedulerClient, signals)
-
-  async function enqueue(
-    transport: EnqueueTransport | undefined,
-    jobOrName: Job<unknown> | string,
-    payload: unknown,
-    options: EnqueueOptions,
-    context: RequestContext,
-  ) {
-    const job = jobOf(jobOrName)
-    const kind = managerOf(job.name)
-    checkEnqueueOptions(kind, options)
-    const effect = transport?.effect ?? identifyEnqueue(job.name, payload, options, context)
-    const { id = effect?.id ?? generateIdFor(job.name) } = options
-    const span = openEnqueueSpan(tracer, job.name, id, context)
-    try {
-      let call = buildCall(
-        job.name,
-        id,
-        transport ? undefined : payload,
-        options,
-        span === undefined ? context : { ...context, span },
-      )
-      if (effect !== undefined) call = { ...call, stamp: stampOf(effect) }
-      checkCall(call)
-      if (job.schema !== undefined) await validatePayload(job, payload)
-      if (transport) call = await transport.prepare(call, payload)
-      const verdict = await (context.xid === undefined
-        ? (transport?.send(call) ?? schedulerClient.enqueue(call))
-        : enqueueInTransaction(call, context.xid, transport?.join))
-      // A generated id can be a duplicate only because this same call was retried.
-      const result = effect ? toEnqueueResult(call, judge(verdict, transport), effect) : { id }
-      span?.end()
-      return result
-    } catch (cause) {
-      effect?.release()
-      span?.end(cause)
-      throw addAdvice(cause, kind, id)
+  async function send(job: string, request: Change): Promise<number | undefined> {
+    if (currentContext().xid === undefined) {
+      if ('id' in request && branches.findXid(job, request.id) !== undefined)
+        await reader.find(job, request.id)
+      return caller.bulk(jobClientExchanges.change, { job, requestId: '', change: request }, 0)
     }
+    // The branch may be confirmed after later enqueues, which it must leave alone.
+    const bound = request.kind === 'cancelMany' && {
+      lastNumbers: (await caller.bulk(jobClientExchanges.counts, { job }, 0)).lastNumbers,
+    }
+    await branches.change(job, { ...request, ...bound })
+    return undefined
   }
 
-  const enqueueWith: JobClient['enqueueWith'] = (transport, job, payload, options = {}) => {
-    const context = currentContext()
-    const enqueuing = enqueue(transport, job, payload, options, context)
-    return trackWork('an enqueue of a job', enqueuing, context)
+  function change(job: JobName, build: (name: string) => Change | Promise<Change>) {
+    const run = async (name = nameOf(job)) => send(name, await build(name))
+    return trackWork('a change of a job', Promise.try(run))
   }
-  return { jobs: { enqueue: enqueueWith.bind(undefined, undefined) } as Jobs, signals, enqueueWith }
-}
 
-function checkEnqueueOptions(kind: ReturnType<typeof managerOf>, options: EnqueueOptions): void {
-  if (kind) checkOptionNames('start()', options, optionNames, badOption)
-  else checkOptionNames('enqueue()', options, jobOptionNames, badOption)
-}
-
-function openEnqueueSpan(
-  tracer: AppContext['tracer'],
-  job: string,
-  id: string,
-  context: RequestContext,
-): RequestContext['span'] {
-  const span = tracer.open('producer', `enqueue ${job}`, context.span)
-  span?.set('job.name', job)
-  span?.set('job.key', id)
-  return span
-}
-
-/** A call that starts only if the id is new may meet work with another input. */
-function judge<Verdict>(
-  verdict: Verdict,
-  transport: EnqueueTransport | undefined,
-): Verdict | 'duplicate' {
-  return verdict === 'different' && transport?.mayExist === true ? 'duplicate' : verdict
-}
-
-function addAdvice(cause: unknown, kind: ReturnType<typeof managerOf>, id: string): unknown {
-  if (!isSetteeError(cause, 'SETTEE_JOB_UNCONFIRMED')) return cause
-  const message = `${cause.message}; ${adviseRepeat(kind)} with the id "${id}"`
-  return jobError('SETTEE_JOB_UNCONFIRMED', message, { details: { id } })
-}
-
-/** A delay counts from each call, so only its presence belongs to the content. */
-function identifyEnqueue(
-  job: string,
-  payload: unknown,
-  { id, at, delayMs }: EnqueueOptions,
-  context: RequestContext,
-): Effect | undefined {
-  const { kind, name } = parseJobName(job)
-  const time = at === undefined ? delayMs !== undefined : new Date(instantOf('at', at))
-  return identifyEffect(`${kind}:${kind === 'job' ? job : name}`, [payload, time], id, context)
-}
-
-/** Returns a function that registers an enqueue as a transaction branch, unless its id is known. */
-function defineEnqueueBranch(
-  ctx: AppContext,
-  schedulerClient: Link,
-  signals: SignalBranches,
-): (call: Call, xid: string, join?: EnqueueTransport['join']) => Promise<EnqueueVerdict> {
-  const [host, name] = [transactions(ctx), `job:${ctx.identity.name}`]
-  signals.joinWithCancel = defineBranch<Call | SignalCall>(host, {
-    name,
-    cancel: (call) => signals.cancel?.(call as never),
-    async confirm(call) {
-      if ('signalId' in call) {
-        const { kind } = parseJobName(call.job)
-        const confirm = signals.confirms.get(kind)
-        if (confirm) return confirm(call as never)
-        throw badOption(`call ${kind}s(ctx) while the application starts`)
-      }
-      const payload = Buffer.from(call.payload, 'base64').toString()
-      checkConfirmed(call, await schedulerClient.enqueue({ ...call, payload }))
+  const client: Jobs = {
+    enqueue: enqueueWith.bind(undefined, undefined) as Jobs['enqueue'],
+    enqueueMany,
+    status: async (job, firing) => (await reader.status(nameOf(job), firing)) as never,
+    async result(job, id, options = {}) {
+      checkOptionNames('result()', options, { signal: true }, badOption)
+      return (await reader.result(nameOf(job), id, options.signal)) as never
     },
-  })
-  const isLate = isFirstUseInRequest()
-  if (isLate) signals.joinWithCancel = refuseLateClient
-  const registerBranch = isLate ? refuseLateClient : createCarriedJoin(host, name)
-  signals.join = registerBranch
-  // The branch stores the payload as base64, because JSON nested in JSON can double in size.
-  const joinPlain = (call: Call, options: JoinOptions): Promise<unknown> =>
-    registerBranch({ ...call, payload: Buffer.from(call.payload).toString('base64') }, options)
-  /** Content hashes of what recent transactions have enqueued, by xid, job and explicit id. */
-  const contentHashes = new Map<string, number>()
-  const precheck = createPrecheck(ctx.clock, (job) =>
-    schedulerClient.check({ job, id: '', payload: '', trace: '', at: 0, delayMs: 0, priority: 0 }),
-  )
-  return async (call, xid, join = joinPlain) => {
-    const isIdGiven = call.stamp !== undefined
-    if (!isIdGiven) await precheck(call.job)
-    const verdict = isIdGiven ? await checkWithTimeout(ctx, schedulerClient, call) : 'stored'
-    if (verdict !== 'stored' && verdict !== 'unknown') return verdict
-    const key = isIdGiven ? `${xid} ${call.job} ${call.id}` : ''
-    if (isIdGiven) {
-      const { contentHash } = call.stamp
-      if (contentHashes.has(key))
-        return isSameContent(contentHashes.get(key), contentHash) ? 'duplicate' : 'different'
-      if (contentHashes.set(key, contentHash).size > maxTrackedIds)
-        contentHashes.delete(contentHashes.keys().next().value!)
-    }
-    const requiredRight = ['enqueue', parseJobName(call.job).resource] as const
-    try {
-      const summary = `enqueue ${call.job} as ${call.id}`
-      await join(call, { summary, lane: call.job, requiredRight })
-    } catch (error) {
-      contentHashes.delete(key)
-      throw error
-    }
-    return verdict
+    counts: async (job) => reader.counts(nameOf(job)),
+    list: async (job, options) => (await reader.list(nameOf(job), options)) as never,
+    listSchedules: async (job, page) => (await reader.listSchedules(nameOf(job), page)) as never,
+    cancel: (job, firings) => change(job, () => buildCancel(firings)),
+    retry: (job, firings) => change(job, () => buildRetry(firings)),
+    pause: (job) => change(job, () => ({ kind: 'pause' })) as Promise<never>,
+    resume: (job) => change(job, () => ({ kind: 'resume' })) as Promise<never>,
+    setConcurrency: (job, count) => change(job, () => buildConcurrency(count)) as Promise<never>,
+    upsertSchedule: (job, key, options) =>
+      change(job, () => buildSchedule(ctx, jobOf(job), key, options)) as Promise<never>,
+    removeSchedule: (job, key) =>
+      change(job, (name) => {
+        scheduleNameOf(name, key)
+        return { kind: 'removeSchedule', key }
+      }),
   }
+  return client
 }
 
-async function refuseLateClient(): Promise<never> {
-  throw badOption(
-    'jobs(ctx), sagas(ctx) or workflows(ctx) was first called within a request, so after a restart ' +
-      'nothing would start the work of committed transactions; call it once when the application starts',
-  )
+function nameOf(job: JobName): string {
+  const { name } = jobOf(job)
+  const kind = managerOf(name)
+  if (kind === undefined) return name
+  throw badOption(`"${name}" is a ${kind}; use ${kind}s(ctx) instead of jobs(ctx)`)
 }
 
-/**
- * Throws if another enqueue has used the id since the check. The caller has already returned and
- * cannot be notified, so the confirm fails instead.
- */
-export function checkConfirmed(call: Call, verdict: EnqueueVerdict): void {
-  if (verdict !== 'different' && verdict !== 'cancelled') return
-  throw jobError('SETTEE_JOB_CONFLICT', `${describeDrop(call, verdict)}, and resolve this branch`)
+/** An id that is undefined by mistake must never select all firings. */
+function buildCancel(firings: Parameters<Jobs['cancel']>[1]): Change {
+  if (typeof firings !== 'object' || firings === null)
+    return { kind: 'cancel', id: checkFiringId(firings) }
+  const names = Object.keys(firings).join()
+  if (names === 'key' && 'key' in firings) return { kind: 'cancelKey', key: checkKey(firings.key) }
+  if (names === 'status' && 'status' in firings && firingSelections.includes(firings.status))
+    return { kind: 'cancelMany', selection: firings.status, lastNumbers: undefined }
+  throw badOption("cancel() needs an id, { key }, or { status } with 'waiting', 'dead' or 'all'")
 }
 
-function checkWithTimeout(
-  { clock }: AppContext,
-  schedulerClient: Link,
-  call: Call,
-): Promise<EnqueueVerdict> {
-  const { promise, resolve, reject } = Promise.withResolvers<EnqueueVerdict>()
-  const giveUp = (): void => resolve('unknown')
-  const timer = clock.after(checkTimeoutMs, giveUp)
-  schedulerClient
-    .check(call)
-    .then(resolve, (error: unknown) =>
-      isSetteeError(error, accessDeniedCode) ? reject(error) : giveUp(),
-    )
-  return promise.finally(() => timer.cancel())
+function buildRetry(firings: Parameters<Jobs['retry']>[1]): Change {
+  if (typeof firings !== 'object' || firings === null)
+    return { kind: 'retry', id: checkFiringId(firings) }
+  if (firings.status === 'dead' && Object.keys(firings).length === 1) return { kind: 'retryDead' }
+  throw badOption("retry() needs an id, or { status: 'dead' }")
 }
 
-function toEnqueueResult(call: Call, verdict: EnqueueVerdict, effect: Effect): Enqueued {
-  const { id } = call
-  if (verdict === 'stored' || verdict === 'unknown') return { id }
-  if (verdict === 'different') {
-    const { kind, name } = parseJobName(call.job)
-    throw idConflict(effect, `${kind === 'job' ? 'a firing' : 'a start'} of ${kind} "${name}"`)
-  }
-  // A handler must be able to finish after an operator has cancelled what an earlier attempt began.
-  if (verdict === 'duplicate' || effect.isDerived) return { id, isDuplicate: true }
-  throw jobError('SETTEE_JOB_REFUSED', describeDrop(call, verdict), { details: { id } })
+function buildConcurrency(count: number): Change {
+  const range = { ...countRange, min: 0 }
+  const concurrency = numberOption('concurrency', count ?? NaN, 0, range, badOption)
+  return { kind: 'setConcurrency', concurrency }
 }
 
-function adviseRepeat(kind: string | undefined): string {
-  return kind
-    ? `the ${kind} may still run, so start it again`
-    : 'the job may still fire, so enqueue it again'
-}
-
-function describeDrop({ job, id }: Call, verdict: 'different' | 'cancelled'): string {
-  const { kind, name } = parseJobName(job)
-  if (kind !== 'job') {
-    const conflict =
-      verdict === 'cancelled' ? 'was ended by an operator' : 'has another input or time'
-    return `${kind} "${name}" was not started with id "${id}": an earlier ${kind} with that id ${conflict}; start it with a new id`
-  }
-  const cause =
-    verdict === 'cancelled'
-      ? 'the firing with that id was cancelled'
-      : 'an earlier enqueue with that id has another payload or time'
-  return `job "${job}" was not enqueued with id "${id}": ${cause}; enqueue it with a new id`
-}
-
-function buildCall(
-  job: string,
-  id: string,
-  payload: unknown,
-  { at, delayMs = 0, priority, limitKey }: JobEnqueueOptions,
-  context: RequestContext,
-): Call {
-  return {
-    job,
-    id,
-    payload: encodePayload('a payload', payload),
-    trace: addLimitKey(encodeJobTrace(context), limitKey),
-    at: at === undefined ? 0 : instantOf('at', at),
-    // A negative delay, such as the time until a past deadline, means no delay.
-    delayMs: typeof delayMs === 'number' ? Math.max(Math.ceil(delayMs), 0) : delayMs,
-    priority: numberOption('priority', priority, 0, priorityRange, badOption),
-  }
-}
-
-function addLimitKey(trace: string, key: string | undefined): string {
-  if (key === undefined) return trace
-  return JSON.stringify({ ...JSON.parse(trace || '{}'), [limitKeyHeader]: checkLimitKey(key) })
+async function buildSchedule(
+  { identity }: AppContext,
+  job: Job<unknown>,
+  key: string,
+  options: ScheduleTimes & { readonly payload?: unknown },
+): Promise<Change> {
+  scheduleNameOf(job.name, key)
+  checkSchedule(options)
+  const { payload: value, ...times } = options
+  const payload = encodePayload('a payload', value)
+  checkSmallPayload(job.name, payload)
+  if (job.schema !== undefined) await validatePayload(job, value)
+  // Sorted, so that the same options always give the same text.
+  const json = JSON.stringify(times, Object.keys(times).sort())
+  return { kind: 'upsertSchedule', app: identity.name, key, options: json, payload }
 }

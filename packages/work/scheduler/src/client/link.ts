@@ -88,7 +88,9 @@ export function createLink(ctx: AppContext): FrameLink {
   })
 }
 
-export function linkOf(ctx: AppContext): Link & DurableQueryApi & Pick<FrameLink, 'caller'> {
+export function linkOf(
+  ctx: AppContext,
+): Link & DurableQueryApi & Pick<FrameLink, 'caller' | 'submit'> {
   const holder = connectionHolderOf(ctx)
   const link = (holder.link ??= createLink(ctx))
   // Nothing else would close a connection that is first requested after the stop.

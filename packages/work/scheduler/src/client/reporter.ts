@@ -138,15 +138,14 @@ export class Reporter {
       if (length >= batchLength || outcomes.length >= maxReportItems) break
       if (this.#sentTokens.has(token)) continue
       const outcome = this.#options.outcomes.get(token)!
-      const { text, checkpoint } = outcome
-      const historyBytes = checkpoint?.effects ? measureBytes(checkpoint) : 0
-      // Nothing else may fit into the frame of a large checkpoint.
-      if (historyBytes > maxEncodedBytes / 2) {
-        if (outcomes.length === 0) return { notes, outcomes: [outcome], length: historyBytes }
+      const size = sizeOf(outcome)
+      // Nothing else may fit into the frame of a large checkpoint or result.
+      if (size > maxEncodedBytes / 2) {
+        if (outcomes.length === 0) return { notes, outcomes: [outcome], length: size }
         break
       }
       outcomes.push(outcome)
-      length += text.length + (historyBytes || lengthOfEntries(checkpoint?.entries ?? []))
+      length += size
       const attempt = attempts.get(token)
       // An open report may have lines of this attempt, and may still fail.
       if (attempt?.wasNoted && this.#openCount > 0) attempt.hasNews = true
@@ -158,4 +157,9 @@ export class Reporter {
     }
     return { notes, outcomes, length }
   }
+}
+
+function sizeOf({ text, checkpoint }: Outcome): number {
+  if (checkpoint?.effects) return text.length + measureBytes(checkpoint)
+  return text.length + lengthOfEntries(checkpoint?.entries ?? [])
 }

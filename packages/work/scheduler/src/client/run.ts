@@ -1,21 +1,26 @@
 /** One attempt in a worker, and the `Run` object that its handler receives. */
 import type { AppContext } from '@settee/boot/internal'
 import {
+  AttemptLog,
   bindWork,
   currentBusinessKey,
   currentWork,
-  describeEntry,
   handlerInfo,
   runRequest,
 } from '@settee/kit/internal'
-import type { HandlerInfo, LogFields, RequestContext, SetteeError } from '@settee/kit/internal'
+import type {
+  HandlerContext,
+  HandlerInfo,
+  LogFields,
+  RequestContext,
+  SetteeError,
+} from '@settee/kit/internal'
+import { defaultPolicy } from '../core/options.ts'
 import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { unescapeJobName } from '../protocol/header-keys.ts'
 import {
-  maxLineLength,
   stoppingReason,
-  type Line,
   type Note,
   type Outcome,
   type Report,
@@ -28,7 +33,9 @@ import type { WorkflowCheckpoint } from '../histories/protocol/history.ts'
 import { decodePayload } from './job.ts'
 
 /** The argument of a job handler. Its functions can be destructured. */
-export interface Run<Payload = void> {
+export interface Run<Payload = void> extends HandlerContext {
+  /** The id of the enqueue, or for a scheduled firing its time. In `onFailure`, that of the dead firing. */
+  readonly id: string
   readonly job: string
   readonly payload: Payload
   /**
@@ -39,8 +46,6 @@ export interface Run<Payload = void> {
   /** From 0 to `shardCount - 1`. */
   readonly shard: number
   readonly shardCount: number
-  /** The number of this attempt, starting at 1. */
-  readonly attempt: number
   /**
    * Consists of the job, the scheduled time (or enqueue id) and the shard. It is identical in every
    * attempt, and barriers use it to detect repeated work.
@@ -59,19 +64,21 @@ export interface Run<Payload = void> {
    * returns.
    */
   readonly signal: AbortSignal
-  /** Writes a line to the console and to the application's log. Secrets in `fields` are hidden. */
-  readonly log: (message: unknown, fields?: LogFields) => void
-  /** Reports progress to the console. `total` defaults to 100. */
-  readonly progress: (done: number, total?: number) => void
 }
 
 /**
- * A run succeeds when its handler returns or resolves. The result is passed to the jobs in `next`.
+ * A run succeeds when its handler returns or resolves. Its result goes to the jobs in `next`, and to
+ * the callers of `result`.
  */
-export type Handler<Payload = void> = (run: Run<Payload>) => unknown
+export type Handler<Payload = void, Result = unknown> = (
+  run: Run<Payload>,
+) => Result | PromiseLike<Result>
 
 /** Thrown by a handler that could not begin its work. The attempt is then not counted. */
 export class NotAttemptedError extends Error {}
+
+/** The run needs code that this worker does not have. It waits for a worker that has it. */
+export class UnreadableError extends Error {}
 
 /** An attempt that began before the scheduler had assigned it; see eager-starts.ts. */
 export interface EagerRun {
@@ -107,12 +114,6 @@ const stopMessages = {
   closed: stoppingReason,
 }
 
-/**
- * The maximum number of log lines that are buffered for the scheduler. Older lines appear only in
- * the application's log.
- */
-const maxUnsentLines = 200
-
 export class Attempt {
   /** It is replaced when an eager run is assigned. */
   start: Start
@@ -128,17 +129,15 @@ export class Attempt {
   nextDecisionAt?: number
   hasBegun = false
   hasSucceeded = false
-  /** As the code of the handler states it. */
+  /** As the scheduler states it, or else the code of the handler. */
   maxAttempts: number | undefined
   /** Whether there are log lines or progress that the scheduler has not received. */
   hasNews = false
   wasNoted = false
   readonly #ctx: AttemptContext
   #controller: AbortController | undefined
-  #lines: Line[] = []
-  #linesBefore = 0
-  #done = 0
-  #total = 0
+  /** Created on first use, like the signal. */
+  #log: AttemptLog | undefined
 
   constructor(ctx: AttemptContext, start: Start) {
     this.#ctx = ctx
@@ -172,40 +171,30 @@ export class Attempt {
     const { clock, log } = this.#ctx
     const { job, shard, attempt } = this.start
     log[level](message, { job: unescapeJobName(job), shard, attempt, ...fields })
-    this.#lines.push({
-      at: Math.floor(clock.now()),
-      text: formatLogLine(message, fields).slice(0, maxLineLength),
-    })
-    this.#dropLinesUpTo(this.#linesBefore + this.#lines.length - maxUnsentLines)
+    ;(this.#log ??= new AttemptLog()).write(clock.now(), message, fields)
     this.hasNews = true
   }
 
   progress(done: number, total: number): void {
-    this.#done = toSafeCount(done)
-    this.#total = toSafeCount(total)
+    ;(this.#log ??= new AttemptLog()).progress(done, total)
     this.hasNews = true
   }
 
   takeNote(): Note {
     this.hasNews = false
     this.wasNoted = true
-    // prettier-ignore
-    return {
-      token: this.start.token, traceId: this.traceId, done: this.#done, total: this.#total,
-      linesBefore: this.#linesBefore, lines: [...this.#lines],
-    }
+    const note = (this.#log ??= new AttemptLog()).takeNote()
+    return { token: this.start.token, traceId: this.traceId, ...note }
   }
 
-  onNoted({ linesBefore, lines }: Note): void {
-    this.#dropLinesUpTo(linesBefore + lines.length)
-  }
-
-  #dropLinesUpTo(lineCount: number): void {
-    this.#linesBefore += this.#lines.splice(0, lineCount - this.#linesBefore).length
+  onNoted(note: Note): void {
+    this.#log!.onNoted(note)
   }
 }
 
 export class HandledRun<Payload> implements Run<Payload> {
+  readonly id: string
+  readonly isLastAttempt: boolean
   readonly job: string
   readonly payload: Payload
   readonly scheduledAt: Date
@@ -223,6 +212,8 @@ export class HandledRun<Payload> implements Run<Payload> {
 
   constructor(attempt: Attempt, payload: Payload) {
     const { start } = (this.#attempt = attempt)
+    this.id = start.details?.id ?? start.key
+    this.isLastAttempt = start.attempt >= (attempt.maxAttempts ?? defaultPolicy.maxAttempts)
     this.job = unescapeJobName(start.job)
     this.payload = payload
     this.scheduledAt = new Date(start.scheduledAt)
@@ -275,22 +266,4 @@ function contextOf(
   const businessKey = currentBusinessKey(inheritedContext)
   if (businessKey !== undefined) span.set('business.key', businessKey)
   return { ...inheritedContext, span }
-}
-
-function formatLogLine(message: unknown, fields: LogFields | undefined): string {
-  const entry = describeEntry(message, fields)
-  return [entry.message, ...formatFields('', entry.fields)].join(' ')
-}
-
-/** Strings are not escaped, so that a stack trace keeps its line breaks. */
-function formatFields(prefix: string, fields: object): string[] {
-  return Object.entries(fields).flatMap(([name, value]: [string, unknown]) =>
-    typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? formatFields(`${prefix}${name}.`, value)
-      : `${prefix}${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
-  )
-}
-
-function toSafeCount(count: number): number {
-  return count > 0 ? Math.min(Math.round(Number(count)), Number.MAX_SAFE_INTEGER) : 0
 }

@@ -90,7 +90,7 @@ it('an aborted handler gets the reason, and has failed even if it returns', asyn
   assert.deepEqual(cluster.timelineOf('wait'), [
     'replaced: failed',
     'cancelled: failed',
-    'active: failed lost lost',
+    'active: failed lost released',
   ])
 })
 
@@ -140,20 +140,28 @@ it('a stopping worker waits until its lingering outcomes are durable, failures t
 it('a failure that a retry cannot fix makes the run dead immediately', async () => {
   const cluster = await TestCluster.start()
   await cluster.addWorker('a', {
-    typed: [{}, () => {}, v.object({ iban: v.number() })],
     factory: [{}, () => () => {}],
-    large: [{ next: ['typed'] }, () => 'é'.repeat(2048)],
+    large: [{ next: ['factory'] }, () => 'é'.repeat(2 ** 21)],
   })
   const reasons = {
-    typed: /iban.* does not match its schema, which expects number$/,
     factory: /write fromContext/,
-    large: /has done its work.*4096 bytes/,
+    large: /has done its work.*4194304 bytes/,
   }
   for (const [job, reason] of Object.entries(reasons)) {
     await cluster.call(job, { payload: '{"iban":"DE1"}' })
     assert.deepEqual(cluster.timelineOf(job), ['dead: hopeless'])
     assert.match(runOf(cluster, job).reason, reason)
   }
+})
+
+it('a payload that fails its schema waits, and the reason does not quote it', async () => {
+  const cluster = await TestCluster.start()
+  await cluster.addWorker('a', { typed: [{}, () => {}, v.object({ iban: v.number() })] })
+  await cluster.call('typed', { payload: '{"iban":"DE1"}' })
+  await cluster.pass(5000)
+  assert.deepEqual(cluster.timelineOf('typed'), ['active: released'])
+  const { reason } = runOf(cluster, 'typed').attempts[0]!
+  assert.match(reason, /iban.* does not match its schema, which expects number$/)
 })
 
 it('an id of 64 bits is refused, not rounded', async () => {

@@ -5,8 +5,6 @@
  */
 import type { AppContext } from '@settee/boot/internal'
 import {
-  causesOf,
-  repetitionErrors,
   backoffMs,
   describeError,
   HandlerQueue,
@@ -16,17 +14,9 @@ import {
   type Timer,
 } from '@settee/kit/internal'
 import { defaultPolicy, type JobOptions } from '../core/options.ts'
-import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { measureHandler } from '../metrics.ts'
-import { maxEncodedBytes, measureBytes } from '../histories/protocol/fields.ts'
-import {
-  maxConcurrency,
-  maxHeld,
-  maxReasonLength,
-  maxResultBytes,
-  pollWaitMs,
-} from '../protocol/worker-api.ts'
+import { maxConcurrency, maxHeld, maxReasonLength, pollWaitMs } from '../protocol/worker-api.ts'
 import type {
   WorkerApi,
   HeldRuns,
@@ -36,9 +26,10 @@ import type {
   Start,
   Ticket,
 } from '../protocol/worker-api.ts'
-import { decodePayload, encodePayload, validatePayload, type Job } from './job.ts'
+import { decodePayload, validatePayload, type Job } from './job.ts'
+import { classifyFailure, encodeResult, toWorkflowOutcome, type Failure } from './outcomes.ts'
 import { Reporter } from './reporter.ts'
-import { Attempt, HandledRun, NotAttemptedError, type EagerRun, type Handler } from './run.ts'
+import { Attempt, HandledRun, UnreadableError, type EagerRun, type Handler } from './run.ts'
 
 export type WorkerContext = Pick<
   AppContext,
@@ -136,9 +127,9 @@ export class Worker {
       'inbound',
       (attempt: Attempt, payload: unknown) => {
         if (attempt.stopReason !== undefined) throw attempt.stopReason
+        attempt.maxAttempts = attempt.start.details?.maxAttempts ?? maxAttempts
         const run = new HandledRun(attempt, payload as Payload)
         attempt.hasBegun = true
-        attempt.maxAttempts = maxAttempts
         return attempt.eager === undefined ? handler(run) : attempt.eager.supervise(handler(run))
       },
     )
@@ -283,6 +274,7 @@ export class Worker {
       concurrency: this.#concurrency,
       handlers: Array.from(this.#handlersByName.values(), ({ offer }) => offer),
       ...(this.#deciders && { deciders: this.#deciders }),
+      readsDetails: true,
     })
     for (const message of refusals) log.error(message)
     // A restarted scheduler has lost the progress of running attempts, so send the progress again.
@@ -367,33 +359,42 @@ export class Worker {
   ): Promise<void> => {
     const { start, traceId, context } = attempt
     const startedMs = this.#ctx.clock.monotonic()
-    let kind: Outcome['kind'] = 'succeeded'
-    let text = ''
-    let error: unknown
+    let failure: Failure | undefined
+    let text: string
     try {
       // The handler of a workflow history decodes the payload itself, and only if it needs it.
       const payload = start.history ? undefined : decodePayload(start.payload)
       const result = await handle(
         attempt,
-        job.schema === undefined ? payload : await validatePayload(job, payload),
+        job.schema === undefined
+          ? payload
+          : await validatePayload(job, payload).catch(awaitNewerCode),
       )
       // A handler that returns early because of the abort has not done its work.
       if (attempt.stopReason !== undefined) throw attempt.stopReason
       attempt.hasSucceeded = true
       text = attempt.nextDecisionAt?.toString() ?? encodeResult(start, result)
     } catch (thrown) {
-      error = attempt.stopReason ?? thrown ?? 'the handler failed without a reason'
-      kind = attempt.hasSucceeded ? 'hopeless' : classifyFailure(attempt, error)
-      text = describeError(error, maxReasonLength)
-      if (kind !== 'released') attempt.writeLog('warn', error)
+      failure = classifyFailure(attempt, thrown)
+      text = describeError(failure.error, maxReasonLength)
+      if (failure.kind !== 'released') attempt.writeLog('warn', failure.error)
     }
+    const { kind = 'succeeded', error, pauseMs, isUnreadable } = failure ?? {}
     if (attempt.eager?.onReturned(kind) === false) return
     const durationMs = this.#ctx.clock.monotonic() - startedMs
     if (attempt.hasBegun)
       seconds[kind === 'succeeded' ? 'ok' : 'failed'].record(durationMs / 1000, context.span)
     context.span?.end(error)
     const { token } = attempt.start
-    const outcome = { token, kind, text, traceId, checkpoint: attempt.checkpoint }
+    const outcome = {
+      token,
+      kind,
+      text,
+      traceId,
+      checkpoint: attempt.checkpoint,
+      pauseMs,
+      isUnreadable,
+    }
     this.#outcomes.set(token, start.history ? toWorkflowOutcome(outcome) : outcome)
     this.#reporterOf(token).add(token)
   }
@@ -475,39 +476,6 @@ export class Worker {
   }
 }
 
-/** A checkpoint that no frame can hold would block all later reports, so it is left out. */
-function toWorkflowOutcome({ checkpoint, ...outcome }: Outcome): Outcome {
-  if (checkpoint === undefined) return outcome
-  if (measureBytes(checkpoint) > maxEncodedBytes)
-    return { ...outcome, kind: 'hopeless', text: 'the checkpoint is too large' }
-  return { ...outcome, checkpoint: { ...checkpoint, effects: checkpoint.effects ?? [] } }
-}
-
-function classifyFailure({ hasBegun, stopReason }: Attempt, error: unknown): Outcome['kind'] {
-  if (error instanceof NotAttemptedError) return 'released'
-  // A further attempt would make the same mistake, and delay the incident.
-  if (hasBegun && provesMistake(error)) return 'hopeless'
-  if (hasBegun) return stopReason?.details['why'] === 'closed' ? 'lost' : 'failed'
-  if (isSetteeError(error, 'SETTEE_GUARD_REFUSED')) return 'released'
-  return isSetteeError(error, 'SETTEE_JOB_BAD_PAYLOAD') ? 'hopeless' : 'failed'
-}
-
-function provesMistake(error: unknown): boolean {
-  return causesOf(error).some((one) => isSetteeError(one) && one.code in repetitionErrors)
-}
-
-function encodeResult({ wantsResult }: Start, result: unknown): string {
-  // If `(ctx) => handler` were passed without `fromContext`, every run would otherwise succeed
-  // without doing the work.
-  if (typeof result === 'function') {
-    throw jobError(
-      'SETTEE_JOB_BAD_OPTION',
-      'the handler returned a function; write fromContext((ctx) => handler)',
-    )
-  }
-  if (!wantsResult) return ''
-  const subject = 'the handler has done its work, but its result for the next job'
-  const text = encodePayload(subject, result)
-  if (Buffer.byteLength(text) <= maxResultBytes) return text
-  throw jobError('SETTEE_JOB_TOO_LARGE', `${subject} exceeds ${maxResultBytes} bytes`)
+function awaitNewerCode(cause: unknown): never {
+  throw isSetteeError(cause, 'SETTEE_JOB_BAD_PAYLOAD') ? new UnreadableError(cause.message) : cause
 }

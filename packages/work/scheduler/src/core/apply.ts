@@ -53,6 +53,7 @@ import { storeHolder } from './permits/stored-holders.ts'
 import { pruneQuotas, useQuota } from './permits/stored-quotas.ts'
 import { storeClaims } from './permits/transitions.ts'
 import { reportMissedTimes, reportScheduledStart } from './report-sources.ts'
+import { retryPolicyOf } from './retry-policy.ts'
 import { stage, unstage } from '../histories/core/staging.ts'
 import type { Ending, Firing, Job, ShardRun, State } from './state.ts'
 
@@ -240,7 +241,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const run = leases.open.get(id)
     if (run === undefined || run.phase === 'leased' || token <= leases.lastToken) return 0
     leases.lastToken = token - 1
-    const dueMs = state.steadyMs + run.firing.job.policy.timeoutMs
+    const dueMs = state.steadyMs + retryPolicyOf(run.firing).timeoutMs
     leases.lease(run, { consumer: worker, dueMs, graceMs: silenceMs })
     // prettier-ignore
     const attempt: ShardRun['attempts'][number] = { token, worker, startedAt: state.at, endedAt: 0, ending: 'running', reason: '', traceId: '' }
@@ -277,7 +278,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
       run,
       { kind, afterMs, reason: kind === 'ack' ? '' : stripLog(text) },
       state.steadyMs,
-      firing.job.policy.maxAttempts,
+      retryPolicyOf(firing).maxAttempts,
     )
     state.notifyRun(run)
     endFiringIfDone(state, firing)

@@ -26,7 +26,8 @@ import { StuckFirings } from './stuck-firings.ts'
 import { isolationOfRun, Suspects } from './suspects.ts'
 
 /** The reason why a ready run cannot start. */
-export type Obstacle = 'paused' | 'concurrency' | 'noWorker' | 'group' | 'isolation' | 'busyWorkers'
+// prettier-ignore
+export type Obstacle = 'paused' | 'concurrency' | 'noWorker' | 'newerCode' | 'group' | 'isolation' | 'busyWorkers'
 
 /**
  * The clock value from which tokens are derived is capped at the year 2223, so that tokens remain
@@ -126,6 +127,8 @@ export class Dispatcher {
       if (this.#ports.isLoaded?.(run.firing) === false) this.#unloaded.add(run)
       else if (!this.#tickets.has(run) && !this.#reshardIfNeeded(run)) this.#admit(run)
     }
+    if (this.#rosterVersion !== roster.version)
+      for (const run of this.stuckFirings.takeReadable()) this.readmit(run)
     if (this.#rosterVersion !== roster.version) this.#servableLanes = new Set(this.#lanes.values())
     if (this.#rosterVersion !== roster.version) this.#ports.permits?.onWorkersChanged()
     this.#rosterVersion = roster.version
@@ -242,6 +245,7 @@ export class Dispatcher {
     if (isLimited && isPaused) return 'paused'
     const members = this.#ports.roster.workersOf(run.firing.job)
     if (members.length === 0) return 'noWorker'
+    if (this.stuckFirings.unreadableRuns.has(run)) return 'newerCode'
     if (isLimited) return 'concurrency'
     if (this.#isGroupFull(policy)) return 'group'
     const isolation = isolationOfRun(run)
@@ -319,7 +323,8 @@ export class Dispatcher {
     const ticket = this.#makeTicket(run)
     const { job } = run.firing
     // The ticket waits until `review` is called for its job.
-    if (this.#isHeld(run)) return this.#ports.permits?.release(run)
+    if (this.stuckFirings.holdBack(run) || this.#isHeld(run))
+      return this.#ports.permits?.release(run)
     if (this.#ports.permits?.admit(run) === false) return
     const limiter = this.#limiters.get(job)
     if (limiter === undefined || limiter.passedCount < job.policy.concurrency)
@@ -472,7 +477,8 @@ export class Dispatcher {
     if (!member.decisionTokens.has(token)) this.#adjustCounts(ticket, 1)
   }
 
-  #adjustCounts({ member, policy: { handler, group } }: Ticket, sign: 1 | -1): void {
+  #adjustCounts({ member, policy: { handler, group, batch } }: Ticket, sign: 1 | -1): void {
+    if (batch) member!.batchedCount += sign
     adjustCount(member!.counts, handler, sign)
     if (group !== '') adjustCount(this.#groupRunCounts, group, sign)
   }

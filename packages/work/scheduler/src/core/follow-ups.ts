@@ -47,6 +47,11 @@ export function failureOf({ cause, trace }: Firing): Failure | undefined {
 /** The enqueue that a firing of a schedule stands for; see server/schedules.ts. */
 export function buildScheduledEnqueue(firing: Firing): FiringContent & { readonly key: string } {
   const { payload, policy } = firing.job
-  const { key, trace } = policy.schedule!
-  return { key: `schedule/${key}/${keyOf(firing)}`, payload: firing.payload || payload, trace }
+  const { key, trace, priority } = policy.schedule!
+  return {
+    key: `schedule/${key}/${keyOf(firing)}`,
+    payload: firing.payload || payload,
+    trace,
+    priority,
+  }
 }

@@ -1,5 +1,6 @@
 /** The queues of the dispatcher, their order, and the choice of a worker. */
 import type { Isolation, MinHeap } from '@settee/kit/internal'
+import { maxConcurrency } from '../protocol/worker-api.ts'
 import type { Policy } from './options.ts'
 import type { Member, SharedLoad } from './roster.ts'
 import type { Firing, Job, ShardRun } from './state.ts'
@@ -77,14 +78,13 @@ export function pickWorker(
   suspects: Suspects,
   needsPoll = true,
 ): Member | undefined {
-  const { handler } = lane.policy
   let bestWorker: Member | undefined
   let bestLoad = Infinity
   for (const member of candidatesOf(members, lane)) {
     if (
       (needsPoll && !member.isPolling) ||
       !suspects.admits(member, lane.isolation) ||
-      !hasRoom(member, handler)
+      !hasRoom(member, lane.policy)
     )
       continue
     const load = (member.runs.size + (member.foreign?.total ?? 0)) / member.profile!.concurrency
@@ -96,17 +96,17 @@ export function pickWorker(
   return bestWorker
 }
 
-function hasRoom(member: Member, handler: string): boolean {
-  const { counts, runs, foreign, profile } = member
+function hasRoom(member: Member, { handler, batch }: Policy): boolean {
+  const { counts, runs, foreign, profile, decisionTokens, batchedCount } = member
   const handlerLimit = shareOf(
     member.offerOf(handler)!.concurrency,
     foreign?.countOf(handler),
     foreign,
   )
-  return (
-    (counts.get(handler) ?? 0) < handlerLimit &&
-    runs.size - member.decisionTokens.size < shareOf(profile!.concurrency, foreign?.total, foreign)
-  )
+  if ((counts.get(handler) ?? 0) >= handlerLimit) return false
+  if (batch) return batchedCount < shareOf(maxConcurrency, foreign?.total, foreign)
+  const count = runs.size - decisionTokens.size - batchedCount
+  return count < shareOf(profile!.concurrency, foreign?.total, foreign)
 }
 
 /**

@@ -13,6 +13,7 @@ import type { BackoffOptions } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import { parseJobName } from '../protocol/job-name.ts'
 import { checkLimit, type Limit } from '../protocol/limit.ts'
+import type { RetryOptions } from '../protocol/retry-options.ts'
 import { maxShards } from '../protocol/worker-api.ts'
 import type { Timing } from './timing.ts'
 
@@ -54,7 +55,8 @@ export interface JobOptions {
    */
   readonly overlap?: (typeof overlaps)[number]
   /**
-   * After this many attempts the run is dead and needs an operator. Lost attempts count. Default 5.
+   * After this many attempts the run is dead. An attempt counts if its worker has died, but not if
+   * it has shut down cleanly. Default 5.
    */
   readonly maxAttempts?: number
   /** Pauses between attempts. Default: 1,000 ms, doubling up to an hour. */
@@ -119,11 +121,21 @@ export interface Policy extends Required<Omit<JobOptions, keyof Timing | 'backof
   readonly hasOnFailure?: true | undefined
   /**
    * Set for a schedule that an application has created; see server/schedules.ts. Each of its firings
-   * only enqueues the job in `next`, with this trace.
+   * only enqueues the job in `next`, with this trace and the schedule's priority.
    */
-  readonly schedule?: { readonly key: string; readonly trace: string } | undefined
+  readonly schedule?: ApplicationSchedule | undefined
   /** Written by the scheduler; not an option. See server/run-keys.ts. */
   readonly hasHeaderKeys?: true | undefined
+}
+
+/** @format */
+export interface ApplicationSchedule {
+  readonly key: string
+  readonly trace: string
+  /** The options that the application has given, as JSON. */
+  readonly options: string
+  /** 0 means the priority of the job. */
+  readonly priority: number
 }
 
 /** @format */
@@ -135,7 +147,7 @@ export interface ScheduleOwner {
 }
 
 /** All options that code or an operator can set for a job. */
-export interface Definition extends JobOptions {
+export interface Definition extends JobOptions, Pick<Policy, 'batch' | 'hasOnFailure'> {
   readonly app?: string
   /** Default: the name of the job. */
   readonly handler?: string
@@ -176,16 +188,20 @@ const periodRules = {
   fixedRateMs: [0, { ...spanRange, min: 10 }],
   fixedDelayMs: [0, { ...spanRange, min: 10 }],
 } as const
-const numberRules = {
-  catchUpWindowMs: [0, spanRange],
+const retryRules = {
   maxAttempts: [defaultPolicy.maxAttempts, { ...countRange, max: 1_000_000 }],
   timeoutMs: [defaultPolicy.timeoutMs, { min: 1, max: longestTimerMs, unit: 'ms' }],
+} as const
+const numberRules = {
+  catchUpWindowMs: [0, spanRange],
+  ...retryRules,
   priority: [defaultPolicy.priority, priorityRange],
   concurrency: [0, { ...countRange, min: 0 }],
   groupConcurrency: [1, countRange],
 } as const
 const shardCountRules = { shards: [1, { ...countRange, max: maxShards }] } as const
-const definitionNames = { ...defaultTiming, ...defaultPolicy, payload: '', limit: '' }
+// prettier-ignore
+const definitionNames = { ...defaultTiming, ...defaultPolicy, payload: '', limit: '', batch: '', hasOnFailure: '' }
 
 /**
  * Validates everything but cron expressions, zones and exclusions. Throws SETTEE_JOB_BAD_OPTION.
@@ -208,6 +224,7 @@ export function specOf(name: string, input: Definition): Spec {
     group: checkText('group', input.group),
     next: [...new Set(checkTexts('next', next))],
     ...(input.limit !== undefined && { limit: checkLimit(input.limit) }),
+    ...pickFlags(input),
   }
   if (typeof labels !== 'object' || labels === null || Array.isArray(labels)) {
     throw badOption("labels must be an object such as { disk: 'ssd' }")
@@ -226,6 +243,23 @@ export function specOf(name: string, input: Definition): Spec {
     )
   }
   return { timing, policy, payload }
+}
+
+function pickFlags({ batch, hasOnFailure }: Definition): Pick<Policy, 'batch' | 'hasOnFailure'> {
+  return { ...(batch && { batch: true }), ...(hasOnFailure && { hasOnFailure: true }) }
+}
+
+/** Returns the given options of an enqueue, with a complete `backoff`. Throws SETTEE_JOB_BAD_OPTION. */
+export function checkRetryOptions(
+  input: Pick<JobOptions, keyof RetryOptions>,
+): Partial<RetryOptions> {
+  const { maxAttempts, timeoutMs } = numberOptions('', input, retryRules, badOption)
+  const backoff = backoffOption('backoff', input.backoff, defaultPolicy.backoff, badOption)
+  return {
+    ...(input.maxAttempts !== undefined && { maxAttempts }),
+    ...(input.timeoutMs !== undefined && { timeoutMs }),
+    ...(input.backoff !== undefined && { backoff }),
+  }
 }
 
 function checkDurable(name: string, timing: Timing, { shards, overlap, next }: Policy): void {

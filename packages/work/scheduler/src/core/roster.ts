@@ -42,6 +42,8 @@ export class Member {
   readonly decisionTokens = new Set<number>()
   /** The number of the worker's runs per handler. */
   readonly counts = new Map<string, number>()
+  /** The number of those whose handler takes batches. They have slots of their own. */
+  batchedCount = 0
   /** What the worker runs for other partitions. */
   foreign?: SharedLoad
   /** The tickets that the worker has yet to get. */

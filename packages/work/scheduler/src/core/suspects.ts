@@ -7,6 +7,7 @@
  */
 import { isolationOf, maxDrainMs, mayRunTogether, type Isolation } from '@settee/kit/internal'
 import { stoppingReason } from '../protocol/worker-api.ts'
+import { retryPolicyOf } from './retry-policy.ts'
 import type { Member } from './roster.ts'
 import type { Attempt, ShardRun } from './state.ts'
 
@@ -29,7 +30,7 @@ export function isolationOfRun({ attempts, attempt, phase, firing }: ShardRun): 
   return isolationOf(
     lastEnded !== undefined && wasLost(lastEnded),
     attemptNumber,
-    firing.job.policy.maxAttempts,
+    retryPolicyOf(firing).maxAttempts,
   )
 }
 

@@ -84,7 +84,7 @@ export const eagerExchanges = {
     'start',
     withStamps(
       struct<EagerRequest>({
-        call: struct<Call>(callFields),
+        call: struct(callFields),
         at: uint,
         checkpoint: workflowCheckpoint,
       }),

@@ -32,12 +32,14 @@ import type {
   Outcome,
   Profile,
   Report,
+  RunDetails,
   Start,
   Stop,
 } from './worker-api.ts'
 import { checkpoint, storedSignals } from './durable.ts'
 import { historyPage, workflowCheckpoint, largeText } from '../histories/protocol/fields.ts'
 import { managedName, managedPage, putRequest } from './managed.ts'
+import { payloadText } from './payload-field.ts'
 import { withStamps } from './stamp.ts'
 
 const maxLabels = 1000
@@ -55,7 +57,7 @@ const clampedUint: Field<number> = {
 const tokens = list(uint, maxHeld)
 
 const offer = struct<Offer>({ name: text, concurrency: uint, options: text, payload: text })
-const profileFields = struct<Omit<Profile, 'deciders'>>({
+const profileFields = struct<Omit<Profile, 'deciders' | 'readsDetails'>>({
   app: text,
   zone: text,
   labels: list(struct({ name: text, value: text }), maxLabels),
@@ -70,7 +72,8 @@ export const profile: Field<Profile> = {
     profileFields.write(writer, value)
     flag.write(writer, true)
     flag.write(writer, true)
-    if (value.deciders) handlerNames.write(writer, value.deciders)
+    handlerNames.write(writer, value.deciders ?? [])
+    if (value.readsDetails) flag.write(writer, true)
   },
   read(reader) {
     const fields = profileFields.read(reader)
@@ -80,12 +83,18 @@ export const profile: Field<Profile> = {
     flag.read(reader)
     flag.read(reader)
     if ((reader as ByteReader).remaining === 0) return fields
-    return { ...fields, deciders: handlerNames.read(reader) }
+    const deciders = handlerNames.read(reader)
+    const readsDetails = (reader as ByteReader).remaining > 0 && flag.read(reader)
+    return {
+      ...fields,
+      ...(deciders.length > 0 && { deciders }),
+      ...(readsDetails && { readsDetails }),
+    }
   },
 }
 
 export const heldRuns = struct<HeldRuns>({ running: tokens, ending: tokens, isDraining: flag })
-const startFields = struct<Omit<Start, 'sagaHistory' | 'history' | 'isDecision'>>({
+const startFields = struct<Omit<Start, 'sagaHistory' | 'history' | 'isDecision' | 'details'>>({
   token: uint,
   job: text,
   jobId: uint,
@@ -96,20 +105,28 @@ const startFields = struct<Omit<Start, 'sagaHistory' | 'history' | 'isDecision'>
   shard: uint,
   shardCount: uint,
   attempt: uint,
-  payload: text,
-  results: list(text, maxShards),
+  payload: payloadText,
+  results: list(payloadText, maxShards),
   wantsResult: flag,
   trace: text,
 })
 /** The form of a start's history and of an outcome's checkpoint. */
 const form = oneOf(['none', 'saga', 'workflow'])
-const startForm = oneOf(['none', 'saga', 'workflow', 'decision'])
+const startForm = oneOf(['none', 'saga', 'workflow', 'decision', 'job'])
+// prettier-ignore
+const runDetails = struct<RunDetails>({
+  id: text, maxAttempts: uint, keepsResult: flag, takesLargeResult: flag, failureReason: optional(text),
+})
 const sagaHistory = struct({ at: uint, entries: list(text), signals: storedSignals })
 const workflowStart = struct({ payload: largeText, history: historyPage })
 const start: Field<Start> = {
   write(writer, value) {
     const { history, payload } = value
     startFields.write(writer, history ? { ...value, payload: '' } : value)
+    if (value.details) {
+      startForm.write(writer, 'job')
+      return runDetails.write(writer, value.details)
+    }
     const workflowForm = value.isDecision ? 'decision' : 'workflow'
     startForm.write(writer, history ? workflowForm : value.sagaHistory ? 'saga' : 'none')
     if (history) workflowStart.write(writer, { payload, history })
@@ -118,6 +135,7 @@ const start: Field<Start> = {
   read(reader) {
     const fields = startFields.read(reader)
     const kind = startForm.read(reader)
+    if (kind === 'job') return Object.assign(fields, { details: runDetails.read(reader) })
     if (kind === 'decision') return { ...fields, ...workflowStart.read(reader), isDecision: true }
     if (kind === 'workflow') return Object.assign(fields, workflowStart.read(reader))
     return Object.assign(fields, {
@@ -173,28 +191,47 @@ const lastCheckpoint: Field<Outcome['checkpoint']> = {
     return kind === 'saga' ? checkpoint.read(reader) : workflowCheckpoint.read(reader)
   },
 }
-const outcome = struct<Outcome>({
+const outcome = struct<Omit<Outcome, 'pauseMs' | 'isUnreadable'>>({
   token: uint,
   kind: oneOf(outcomeKinds),
-  text,
+  text: payloadText,
   traceId: text,
   checkpoint: lastCheckpoint,
 })
-export const report = struct<Report>({
+const reportFields = struct<Report>({
   notes: list(note, maxHeld),
   outcomes: list(outcome, maxHeld),
 })
+const retryHints = list(struct({ pauseMs: optional(uint), isUnreadable: flag }), maxHeld)
+/** The hints of all outcomes follow if any has one. A scheduler of 0.4.0 ignores them. @format */
+export const report: Field<Report> = {
+  write(writer, value) {
+    const { outcomes } = value
+    reportFields.write(writer, value)
+    if (!outcomes.some((one) => one.pauseMs !== undefined || one.isUnreadable)) return
+    retryHints.write(
+      writer,
+      outcomes.map(({ pauseMs, isUnreadable = false }) => ({ pauseMs, isUnreadable })),
+    )
+  },
+  read(reader) {
+    const value = reportFields.read(reader)
+    if ((reader as ByteReader).remaining === 0) return value
+    const hints = retryHints.read(reader)
+    return { ...value, outcomes: value.outcomes.map((one, i) => ({ ...one, ...hints[i] })) }
+  },
+}
 
 export const callFields = {
   job: text,
   id: text,
-  payload: text,
+  payload: payloadText,
   trace: text,
   at: uint,
   delayMs: uint,
   priority: uint,
 }
-const call = withStamps(struct<Call>(callFields))
+const call = withStamps<Call>(struct(callFields))
 
 const verdict = oneOf(enqueueVerdicts)
 
@@ -233,7 +270,8 @@ export const exchanges = {
 export const protocol = defineProtocol({
   server: 'the scheduler',
   exchanges,
-  maxFrameBytes: 8 * 2 ** 20,
+  // A follow-up job can have the largest payload and the largest result.
+  maxFrameBytes: 10 * 2 ** 20,
   // The flow control window is small, because a poll is also the worker's heartbeat and must not
   // wait long behind other data on the connection.
   windowBytes: 2 * 2 ** 20,

@@ -8,6 +8,7 @@
  * A poll lists the runs that the worker has, and the response is the difference from what it should
  * have. So any request may safely be lost or repeated.
  */
+import type { Keying } from './keys.ts'
 import type { Stamped } from './stamp.ts'
 import type { DurableApi, HistorySnapshot } from './durable.ts'
 import type { HistoryPage, WorkflowCheckpoint } from '../histories/protocol/history.ts'
@@ -56,6 +57,8 @@ export interface Profile {
   readonly handlers: readonly Offer[]
   /** The handlers that obey `isDecision`. */
   readonly deciders?: readonly string[]
+  /** Whether the worker understands `details`, and payloads of 64 KiB or more. One of 0.4.0 does not. */
+  readonly readsDetails?: true
 }
 
 export interface Offer {
@@ -131,6 +134,20 @@ export interface Start {
    * is the time of its next timer.
    */
   readonly isDecision?: true
+  /** Only Settee's scheduler sends them, and only for an ordinary job. */
+  readonly details?: RunDetails | undefined
+}
+
+export interface RunDetails {
+  /** The enqueue id as the caller knows it, or the scheduled time. */
+  readonly id: string
+  readonly maxAttempts: number
+  /** Whether a caller can ask for the result. */
+  readonly keepsResult: boolean
+  /** False until the installation has format version 6. */
+  readonly takesLargeResult: boolean
+  /** Set if the run calls `onFailure` instead of the handler. */
+  readonly failureReason?: string | undefined
 }
 
 /** `lost` means that the run is no longer assigned to this worker. */
@@ -144,7 +161,7 @@ export interface Stop {
 /**
  * - `failed`: retried after a pause, or dead if this was the last attempt.
  * - `hopeless`: dead immediately, because a retry cannot help.
- * - `released`: never started, so the attempt does not count.
+ * - `released`: never started, or stopped by a clean shutdown, so the attempt does not count.
  * - `lost`: its process is gone. Treated like `failed`, but without the pause.
  */
 export const outcomeKinds = ['succeeded', 'failed', 'hopeless', 'released', 'lost'] as const
@@ -158,6 +175,10 @@ export interface Outcome {
   readonly traceId: string
   /** The last checkpoint of a durable firing. */
   readonly checkpoint?: WorkflowCheckpoint | undefined
+  /** For `failed`: replaces the backoff. */
+  readonly pauseMs?: number | undefined
+  /** For `released`: only other code can understand the run. */
+  readonly isUnreadable?: boolean | undefined
 }
 
 /** The progress and new log lines of an attempt, for the console. */
@@ -204,6 +225,7 @@ export interface Call extends Stamped {
   readonly delayMs: number
   /** 0 means the job's priority. */
   readonly priority: number
+  readonly keying?: Keying | undefined
 }
 
 /**
@@ -238,11 +260,16 @@ export const maxConcurrency = 4096
  * outcomes.
  */
 export const maxHeld = 4 * maxConcurrency
-/**
- * Small enough that a whole enqueue fits into the data that the coordinator stores for a branch.
- */
-export const maxPayloadBytes = 32 * 1024
-export const maxResultBytes = 4096
+export const maxPayloadBytes = 4 * 2 ** 20
+/** The limit for the inputs and events of sagas, for default payloads, and for all in release 0.4.0. */
+export const maxSmallPayloadBytes = 32 * 1024
+const maxSmallResultBytes = 4096
+
+/** The shards of a firing share the limit, because a follow-up job gets all their results at once. */
+export function maxResultBytesOf(shardCount: number, mayBeLarge: boolean): number {
+  return mayBeLarge ? Math.floor(maxPayloadBytes / shardCount) : maxSmallResultBytes
+}
+
 export const maxShards = 1000
 export const maxReasonLength = 500
 export const maxLineLength = 4000

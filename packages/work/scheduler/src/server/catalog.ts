@@ -18,7 +18,7 @@ import {
   setsSchedule,
   specOf,
 } from '../core/options.ts'
-import type { Definition, Edits, Policy } from '../core/options.ts'
+import type { Definition, Edits, Policy, Spec } from '../core/options.ts'
 import { maxTimedCount } from '../core/planner.ts'
 import {
   findRepeatedTime,
@@ -31,7 +31,7 @@ import type { Job } from '../core/state.ts'
 import type { Timetable } from '../core/timing.ts'
 import { badOption, jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
-import { checkPayload } from '../protocol/call.ts'
+import { checkSmallPayload } from '../protocol/call.ts'
 import { explainNewFormat } from '../protocol/limit.ts'
 import type { Offer, Profile } from '../protocol/worker-api.ts'
 import { checkExclusions, checkTiming, timetableOf } from '../time/timetable.ts'
@@ -43,7 +43,11 @@ import { ShardCounts } from './shard-counts.ts'
 type Dependencies = Pick<
   SchedulerCore,
   'state' | 'roster' | 'dispatcher' | 'writer' | 'limits' | 'log' | 'now' | 'isWarming'
-> & { readonly isSecondary?: boolean; readonly hasFormatVersion: (version: number) => boolean }
+> & {
+  readonly isSecondary?: boolean
+  readonly hasFormatVersion: (version: number) => boolean
+  readonly requireFormat: (feature: string) => void
+}
 
 /** A job declaration that was refused. */
 export interface Refusal {
@@ -136,6 +140,22 @@ export class Catalog {
       edits !== 'reset' && setsSchedule(edits) ? withOwner(draft, undefined) : draft,
     )
     this.#reconciledVersion = 0
+  }
+
+  /** Creates or changes the job that stands for an application's schedule; see schedules.ts. */
+  defineSchedule(name: string, { timing, policy, payload }: Spec): Promise<void> {
+    this.checkJobLimit(name)
+    const version = this.#scheduler.state.jobs.get(name)?.version ?? 0
+    const spec = { timing: timings.share(timing), policy: policies.share(policy), payload }
+    return this.#define({
+      job: name,
+      version,
+      ...spec,
+      declared: '',
+      edits: '',
+      cursor: 0,
+      pauses: false,
+    })
   }
 
   /** A paused job does not fire, and starts only the runs that an operator requests. */
@@ -266,7 +286,10 @@ export class Catalog {
     this.#reconciledVersion = roster.version
     const writes = this.#draftDeclared().map((draft) => this.#define(draft))
     this.#reconciling = Promise.allSettled(writes).then((results) => {
-      if (results.some(({ status }) => status === 'rejected')) this.#reconciledVersion = 0
+      // A refusal can also end without a change of the workers, when the format version rises.
+      const mayHeal = this.refusals.length > 0 && !this.#scheduler.hasFormatVersion(6)
+      if (mayHeal || results.some(({ status }) => status === 'rejected'))
+        this.#reconciledVersion = 0
       this.#reconciling = undefined
     })
     await this.#reconciling
@@ -349,6 +372,7 @@ export class Catalog {
     const hasSameOwner = JSON.stringify(scheduleOwner) === JSON.stringify(job?.policy.owner)
     if (isUnchanged && hasSameOwner && !hasLostCatchUp(job!, options, edits)) return
     const draft = withOwner(this.#buildDefinition(name, declared, edits, drafts), scheduleOwner)
+    if (draft.policy.hasOnFailure) this.#scheduler.requireFormat('onFailure')
     drafts.set(name, markJob(draft, job?.backlog?.firings ?? []))
   }
 
@@ -381,14 +405,15 @@ export class Catalog {
     }
     const editsJson =
       declared === '' || Object.keys(edits).length === 0 ? '' : JSON.stringify(edits)
-    for (const text of [payload, declared, editsJson]) checkPayload(name, text)
+    for (const text of [payload, declared, editsJson]) checkSmallPayload(name, text)
     const pastShards =
       job &&
       (job.policy.shards === policy.shards ? job.policy.pastShards : this.#shardCounts.record(job))
-    const { owner, hasHeaderKeys } = job?.policy ?? {}
+    const { owner, hasHeaderKeys, schedule, next } = job?.policy ?? {}
+    const fixed = schedule && { schedule, next: next!, overlap: 'beside' as const }
     const spec = {
       timing: timings.share({ ...timing, window: job?.timing.window }),
-      policy: policies.share({ ...policy, pastShards, owner, hasHeaderKeys }),
+      policy: policies.share({ ...policy, pastShards, owner, hasHeaderKeys, ...fixed }),
       payload: payload.toWellFormed(),
     }
     return {

@@ -4,7 +4,7 @@ import { HandledRun, type Attempt, type Run } from '../client/run.ts'
 import { emptyCheckpoint } from '../../test/support/core/core.ts'
 import { maxEntriesLength, watchWaitMs, type Checkpoint } from '../protocol/durable.ts'
 import { TestCluster } from '../../test/support/server/cluster.ts'
-import { maxPayloadBytes } from '../protocol/worker-api.ts'
+import { maxSmallPayloadBytes } from '../protocol/worker-api.ts'
 
 const job = 'saga:ship@1'
 
@@ -92,7 +92,7 @@ it('a watch is answered after its time, and at the end with the entries', async 
 
 it('listen returns at a signal, after its wait and at the end, and writes nothing', async () => {
   const { cluster, listen, signal, end } = await begin()
-  const largest = 'x'.repeat(maxPayloadBytes)
+  const largest = 'x'.repeat(maxSmallPayloadBytes)
   const [woken] = await Promise.all([listen('ann', 0), signal('a', largest)])
   assert.equal(woken!.signalCount, 1)
   assert.equal(woken!.signals[0]!.text, largest)

@@ -8,7 +8,7 @@ import { hasSignal, isOver } from '../core/history.ts'
 import { withIds } from '../core/kept-ids.ts'
 import type { Firing } from '../core/state.ts'
 import { jobError } from '../errors.ts'
-import { checkId, checkPayload } from '../protocol/call.ts'
+import { checkId, checkSmallPayload } from '../protocol/call.ts'
 import {
   marksEnd,
   lengthOfEntries,
@@ -124,7 +124,7 @@ export class Durables {
     const { job, id, signalId, text } = call
     if (isWorkflowJob(job)) return histories.signal(call, isAction)
     checkId(signalId)
-    checkPayload(job, text)
+    checkSmallPayload(job, text)
     if (knownIds.hasSignal(call)) return false
     const recalling = this.#scheduler.eviction.recall(job, id, 0)
     if (recalling !== undefined) await recalling

@@ -33,7 +33,8 @@ export function findScheduleDenial(
   if (caller?.verifiedBy === 'token' && access.hasToken?.(owner.name) === false)
     return `all tokens of "${owner.name}" have been revoked`
   const rights = rightsOf(access, caller)
-  for (const one of [name, ...(timing.window ? [`${app}:${handler}`] : []), ...next]) {
+  const ownNames = policy.schedule ? [] : [name, ...(timing.window ? [`${app}:${handler}`] : [])]
+  for (const one of [...ownNames, ...next]) {
     const denial = rights('enqueue', one)
     if (denial !== undefined) return denial.message
   }

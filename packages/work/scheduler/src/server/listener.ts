@@ -15,11 +15,15 @@ import type { WorkerApi } from '../protocol/worker-api.ts'
 import { eagerExchanges } from '../protocol/eager.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
 import { inspectionExchanges } from '../protocol/inspections.ts'
+import { jobClientExchanges } from '../protocol/job-client.ts'
 import { historyExchanges } from '../histories/protocol/frames.ts'
 import type { Durables } from './durables.ts'
 import type { EagerStarts } from './eager-starts.ts'
 import { requireEnqueue, rightsOf } from './job-access.ts'
 import type { WorkflowHistories } from '../histories/server/histories.ts'
+import type { JobChanges } from './job-changes.ts'
+import type { JobReads } from './job-reads.ts'
+import type { Schedules } from './schedules.ts'
 import type { ManagedJobs } from './managed-jobs.ts'
 import type { PartitionHooks } from './partitioning.ts'
 import type { Permits } from './permits/permits.ts'
@@ -44,7 +48,10 @@ export interface ListenerHandlers {
   readonly eagerStarts: Pick<EagerStarts, 'apiOf'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
   readonly permits: Pick<Permits, 'steps' | 'held'>
-  readonly receipts: Pick<Receipts, 'enqueue' | 'probe'>
+  readonly receipts: Pick<Receipts, 'enqueue' | 'probe' | 'submit'>
+  readonly jobReads: Pick<JobReads, 'status' | 'result' | 'findKey' | 'count' | 'list'>
+  readonly jobChanges: Pick<JobChanges, 'apply'>
+  readonly schedules: Pick<Schedules, 'list'>
   /**
    * Called when the worker's connection was lost or replaced. It is never called after a newer
    * connection of that worker has begun to be served. It may be called for a worker that has never
@@ -59,6 +66,7 @@ const ownExchanges = {
   ...historyExchanges,
   ...eagerExchanges,
   ...inspectionExchanges,
+  ...jobClientExchanges,
 }
 export const clientExchanges: Exchanges = { ...ownExchanges, ...partitionExchanges }
 
@@ -117,7 +125,7 @@ export function createAnswerer(
   worker: string,
   rights: JobRights,
 ): Answerer<typeof ownExchanges> {
-  const { durables, histories, receipts, managedJobs, eagerStarts } = scheduler
+  const { durables, histories, receipts, managedJobs, eagerStarts, jobReads } = scheduler
   /** Returns the request if the client has the right `enqueue` on its job. */
   const allow = <Request extends { readonly job: string }>(request: Request): Request => {
     requireEnqueue(rights, request.job)
@@ -137,6 +145,15 @@ export function createAnswerer(
     query: (request) => durables.query(allow(request).job, request.text),
     enqueue: (call) => receipts.enqueue(allow(call)),
     check: async (call) => receipts.probe(allow(call)),
+    submit: ({ call, isCheck }) => receipts.submit(allow(call), isCheck),
+    status: (request) => jobReads.status(allow(request).job, request.id),
+    result: (request) => jobReads.result(allow(request).job, request.id, request.mayWait),
+    findKey: async (request) => jobReads.findKey(allow(request).job, request.key),
+    counts: (request) => jobReads.count(allow(request).job),
+    firings: (request) => jobReads.list(allow(request)),
+    schedules: async (request) =>
+      scheduler.schedules.list(allow(request).job, request.after, request.limit),
+    change: (request) => scheduler.jobChanges.apply(allow(request), rights),
     put: (request) => managedJobs.put(request, rights),
     get: async (name) => managedJobs.get(allow(name)),
     delete: (name) => managedJobs.delete(allow(name)),

@@ -12,26 +12,24 @@ import { allRights } from '../core/roster.ts'
 import type { Job } from '../core/state.ts'
 import type { TimeWindow, Timing } from '../core/timing.ts'
 import { badOption, jobError } from '../errors.ts'
-import { checkPayload } from '../protocol/call.ts'
+import { checkSmallPayload } from '../protocol/call.ts'
 import { never } from '../protocol/durable.ts'
 import type { ManagedName, ManagedPage, PutRequest } from '../protocol/managed.ts'
+import { maxCronCount } from '../protocol/schedule-options.ts'
 import { batchLength } from '../protocol/worker-api.ts'
 import { timetableOf } from '../time/timetable.ts'
 import type { Catalog } from './catalog.ts'
 import { findOwner, namesReachedBy, requireEnqueue } from './job-access.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
+import { Turns } from './turns.ts'
 
 type Dependencies = Pick<SchedulerCore, 'state' | 'writer' | 'log' | 'now'> & {
   readonly catalog: Pick<Catalog, 'checkJobLimit' | 'timetableOf'>
 }
 
-/** The last time of a cron expression is found by counting, which blocks the event loop. */
-const maxCronCount = 10_000
-
 export class ManagedJobs {
   readonly #scheduler: Dependencies
-  /** The last request for each job. Each request must see the effect of the one before. */
-  readonly #requests = new Map<string, Promise<unknown>>()
+  readonly #turns = new Turns()
   /** The names of the jobs that may have ended. */
   readonly #candidates = new Set<string>()
 
@@ -43,7 +41,7 @@ export class ManagedJobs {
   put(request: PutRequest, rights = allRights): Promise<boolean> {
     const { state, catalog } = this.#scheduler
     const { app, job: name, handler, payload } = request
-    return this.#inTurn(name, async () => {
+    return this.#turns.run(name, async () => {
       for (const one of namesReachedBy(state, request)) requireEnqueue(rights, one)
       const job = state.jobs.get(name)
       if (job !== undefined && !isManagedBy(job, app))
@@ -51,7 +49,7 @@ export class ManagedJobs {
       if (job?.timing.window!.requestId === request.requestId) return true
       const exists = this.get(request) !== ''
       if (exists && !request.overwrites) return false
-      checkPayload(name, payload)
+      checkSmallPayload(name, payload)
       catalog.checkJobLimit(name)
       const options = JSON.parse(request.options) as JobOptions
       if (options.limit) throw badOption('only a job that schedule() declares can have a limit')
@@ -75,7 +73,7 @@ export class ManagedJobs {
 
   /** Returns whether the job existed. */
   delete(request: ManagedName): Promise<boolean> {
-    return this.#inTurn(request.job, async () => {
+    return this.#turns.run(request.job, async () => {
       const job = this.#scheduler.state.jobs.get(request.job)
       if (job === undefined || !isManagedBy(job, request.app)) return false
       if (job.payload === '' || this.#hasEnded(job)) return false
@@ -114,7 +112,7 @@ export class ManagedJobs {
         const job = state.jobs.get(name)
         if (job !== undefined && this.#hasEnded(job)) await writer.submit('remove', { job: name })
       }
-      this.#inTurn(name, remove).catch(() => this.#candidates.add(name))
+      this.#turns.run(name, remove).catch(() => this.#candidates.add(name))
     }
     this.#candidates.clear()
   }
@@ -176,25 +174,22 @@ export class ManagedJobs {
     if (deadCount > 0) log.warn(message, { job: name, deadCount })
     if (count === 0) throw jobError('SETTEE_JOB_CONFLICT', `job "${name}" was changed concurrently`)
   }
-
-  #inTurn<Result>(name: string, run: () => Promise<Result>): Promise<Result> {
-    const result = Promise.resolve(this.#requests.get(name)).then(run)
-    const forget = (): unknown => this.#requests.get(name) === ended && this.#requests.delete(name)
-    const ended: Promise<unknown> = result.then(forget, forget)
-    this.#requests.set(name, ended)
-    return result
-  }
 }
 
 function isManagedBy({ timing, policy }: Job, app: string): boolean {
-  return timing.window !== undefined && policy.app === app
+  return timing.window !== undefined && policy.app === app && policy.schedule === undefined
 }
 
 function isUnlimited({ start, end, count }: PutRequest): boolean {
   return start.at + start.delayMs + end.at + end.delayMs + count === 0
 }
 
-function planWindow(timing: Timing, request: PutRequest, now: number, firedAt: number): TimeWindow {
+export function planWindow(
+  timing: Timing,
+  request: Pick<PutRequest, 'job' | 'start' | 'end' | 'count' | 'requestId'>,
+  now: number,
+  firedAt: number,
+): TimeWindow {
   const { start, end, count, requestId } = request
   const { cron, fixedRateMs } = timing
   const resolve = ({ at, delayMs }: PutRequest['start']): number =>

@@ -9,14 +9,17 @@ import { payloadLengthOf } from '../core/eviction/stored-rows.ts'
 import { findFiring, toEndedPayload } from '../core/ended-lists.ts'
 import type { Firing, State } from '../core/state.ts'
 import { isWorkflowJob } from '../protocol/job-name.ts'
+import type { SubmitResponse } from '../protocol/job-client.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import type { WorkflowHistories } from '../histories/server/histories.ts'
+import type { KeyedEnqueues } from './keyed-enqueues.ts'
 import type { KnownIds } from './known-ids.ts'
 import type { Claim, SchedulerCore } from './scheduler-core.ts'
 
 interface Dependencies extends Pick<SchedulerCore, 'state' | 'enqueue'> {
   readonly eviction: Pick<Eviction, 'recall'>
+  readonly keyedEnqueues: Pick<KeyedEnqueues, 'findJoinedId'>
   readonly knownIds: Pick<KnownIds, 'recall' | 'refine'>
   readonly histories: Pick<WorkflowHistories, 'launch' | 'check'>
 }
@@ -47,11 +50,20 @@ export class Receipts {
     const { lastFiringId } = state
     const id = await this.#scheduler.enqueue(call, cause, claim)
     if (id <= lastFiringId || id <= this.#lastStoredId) {
-      await this.#recall(call)
+      if (call.keying === undefined) await this.#recall(call)
       return knownIds.refine(call, compareWithOriginal(state, call, id))
     }
     this.#lastStoredId = id
     return 'stored'
+  }
+
+  async submit(call: Call, isCheck: boolean): Promise<SubmitResponse> {
+    const verdict = await (isCheck ? this.probe(call) : this.enqueue(call))
+    const mayHaveJoined = verdict === 'duplicate' && call.keying !== undefined
+    return {
+      verdict,
+      joinedId: mayHaveJoined ? this.#scheduler.keyedEnqueues.findJoinedId(call) : '',
+    }
   }
 
   /** Returns what {@link enqueue} would return now, without enqueuing anything. */
@@ -81,9 +93,11 @@ export class Receipts {
 
 function compareWithOriginal(
   state: State,
-  { job: name, payload, at, delayMs }: Call,
+  { job: name, payload, at, delayMs, keying }: Call,
   id: number,
 ): EnqueueVerdict {
+  // The firing may have the payload of another enqueue with the same key.
+  if (keying !== undefined) return 'duplicate'
   const job = state.jobs.get(name)
   const original = state.firings.get(id) ?? (job && findFiring(state, job, id))
   if (original === undefined) return 'duplicate'

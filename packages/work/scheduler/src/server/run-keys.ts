@@ -13,7 +13,7 @@ import type { Call, Start } from '../protocol/worker-api.ts'
 const markHeader = 'settee-header-key'
 
 /** Returns the trace to store with a new firing. */
-export function markFiring({ job, id, trace }: Call): string {
+export function markFiring({ job, id, trace }: Pick<Call, 'job' | 'id' | 'trace'>): string {
   if (!needsMark(job, job) && !needsMark(job, id)) return trace
   return JSON.stringify({ ...readHeaders(trace), [markHeader]: '1' })
 }

@@ -30,8 +30,8 @@ import { allRights, Roster } from '../core/roster.ts'
 import { type Firing, type Job, type State, type StateListener } from '../core/state.ts'
 import { jobError, movedError } from '../errors.ts'
 import { measureScheduler, type Measures } from '../metrics.ts'
-import { checkCall } from '../protocol/call.ts'
-import { isWorkflowJob, parseJobName } from '../protocol/job-name.ts'
+import { checkCall, findNewFeature } from '../protocol/call.ts'
+import { isWorkflowJob, managerOf, parseJobName } from '../protocol/job-name.ts'
 import type { Call, WorkerApi } from '../protocol/worker-api.ts'
 import { startAlignedTimer } from './aligned-timer.ts'
 import { Catalog } from './catalog.ts'
@@ -44,6 +44,10 @@ import type { EvictionTuning } from './eviction/ports.ts'
 import { ImmediateStarts } from './immediate-starts.ts'
 import { findScheduleDenial } from './job-access.ts'
 import { WorkflowHistories } from '../histories/server/histories.ts'
+import { JobChanges } from './job-changes.ts'
+import { JobReads } from './job-reads.ts'
+import { KeyedEnqueues } from './keyed-enqueues.ts'
+import { Schedules } from './schedules.ts'
 import { JobFirings } from './job-firings.ts'
 import { KnownIds } from './known-ids.ts'
 import { createMachine } from './machine.ts'
@@ -109,6 +113,8 @@ export class Scheduler {
   readonly forecast: Forecast
   readonly immediateStarts: ImmediateStarts = new ImmediateStarts(this)
   readonly eagerStarts: EagerStarts = new EagerStarts(this)
+  /** The handlers that other partitions can call, by a name such as `saga.list`. */
+  readonly services = new Map<string, (request: never) => unknown>()
   readonly roster = new Roster()
   readonly attemptLogs = new AttemptLogs()
   readonly catalog = new Catalog(this)
@@ -120,6 +126,10 @@ export class Scheduler {
   readonly receipts = new Receipts(this)
   readonly openWork: OpenWork = new OpenWork(this)
   readonly jobFirings: JobFirings = new JobFirings(this)
+  readonly jobReads: JobReads = new JobReads(this)
+  readonly jobChanges: JobChanges = new JobChanges(this)
+  readonly keyedEnqueues: KeyedEnqueues = new KeyedEnqueues(this)
+  readonly schedules: Schedules = new Schedules(this)
   readonly eviction: Eviction
   readonly permits: Permits
   /** Each returns ended firings whose rows must stay, because an archive has yet to read them. */
@@ -131,8 +141,6 @@ export class Scheduler {
   readonly partitioning: PartitionHooks
   /** Closes the connections that were accepted while there was only one partition. */
   disconnectClients?: () => void
-  /** The handlers that other partitions can call, by a name such as `saga.list`. */
-  readonly services = new Map<string, (request: never) => unknown>()
   dispatcher!: Dispatcher
   #planner!: Planner
   readonly #findPeers: Partitioning['findPeers']
@@ -259,6 +267,7 @@ export class Scheduler {
     this.writer.refusal = jobError('SETTEE_JOB_CLOSED', 'the scheduler is stopping')
     this.#workers.close()
     this.durables.sweep(Infinity)
+    this.jobReads.sweep(Infinity)
     this.histories.sweep(Infinity)
     await durable?.catch(() => {})
   }
@@ -294,7 +303,19 @@ export class Scheduler {
     this.#workers.leave(worker)
   }
 
-  /** Resolves with the id of the firing once the firing is durable. */
+  /** Throws SETTEE_JOB_REFUSED while release 0.4.0 may still have to read what is stored. */
+  readonly requireFormat = (feature: string): void => {
+    if (this.hasFormatVersion(6)) return
+    throw jobError(
+      'SETTEE_JOB_REFUSED',
+      `${feature} needs format version 6; upgrade all nodes, and then run settee format raise`,
+    )
+  }
+
+  /**
+   * Resolves with the id of the firing once the firing is durable. The id is negative if the call has
+   * joined the firing that holds its key.
+   */
   async enqueue(call: Call, cause: 'call' | 'person' = 'call', claim?: Claim): Promise<number> {
     const { state, limits } = this
     const { job: name, id: key, payload, delayMs, priority } = call
@@ -303,6 +324,8 @@ export class Scheduler {
       return idOfCall(state, name, key)!
     }
     checkCall(call)
+    const feature = managerOf(name) === undefined ? findNewFeature(call) : undefined
+    if (feature !== undefined) this.requireFormat(feature)
     // The command recognises only the most recent ids, so that all nodes decide alike.
     const existingId = idOfCall(state, name, key)
     if (existingId !== undefined) return existingId
@@ -311,7 +334,7 @@ export class Scheduler {
       if (job === undefined) this.catalog.checkJobLimit(name)
       const shortage =
         job === undefined ? totalShortageOf(state, limits) : shortageOf(state, limits, job)
-      this.eviction.blocks.admit(name, shortage)
+      if (!this.keyedEnqueues.wouldJoin(call)) this.eviction.blocks.admit(name, shortage)
       const idShortage = findIdShortage(state, limits, this.steadyMs)
       if (idShortage !== '') throw jobError('SETTEE_JOB_FULL', idShortage)
       const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)
@@ -327,7 +350,9 @@ export class Scheduler {
       const { isSibling } = parseJobName(name)
       const kind = isSibling ? 'callSibling' : 'call'
       const command = withIds(content, this.knownIds.listForStart(call))
-      const id = await this.immediateStarts.submit(kind, command, claim)
+      const id = await (call.keying === undefined
+        ? this.immediateStarts.submit(kind, command, claim)
+        : this.keyedEnqueues.submit({ ...command, keying: call.keying }))
       if (id === 0) throw movedError(key)
       return id
     } catch (error) {
@@ -352,7 +377,10 @@ export class Scheduler {
     if (existingId !== undefined) return existingId
     const isSame = (one: Content<'call'>): boolean => one.key === id && one.job === job
     const isOutcomeUnknown =
-      !isSettled && (writer.isProposed('call', isSame) || writer.isProposed('callSibling', isSame))
+      !isSettled &&
+      (['call', 'callSibling', 'callKeyed'] as const).some((kind) =>
+        writer.isProposed(kind, isSame),
+      )
     throw isOutcomeUnknown ? jobError('SETTEE_JOB_UNCONFIRMED', refusal.message) : refusal
   }
 
@@ -432,6 +460,7 @@ export class Scheduler {
     this.#planner.sweep()
     if (this.mayStartWork) this.dispatcher.stuckFirings.sweep()
     this.durables.sweep(this.steadyMs)
+    this.jobReads.sweep(this.steadyMs)
     this.histories.sweep(this.steadyMs)
     this.eviction.sweep()
     this.permits.sweep(sweepIntervalMs)
@@ -458,6 +487,7 @@ export class Scheduler {
       this.managedJobs.review(firing.job)
       if (firing.history !== undefined) this.durables.notify(firing)
       this.histories.notify(firing)
+      this.jobReads.notify(firing)
       this.#measures.countFiring(firing)
       logFiring(this.log, firing)
     },

@@ -1,11 +1,12 @@
 /** The scheduler's side of protocol/worker-api.ts. It also decides when a worker is dead. */
-import { backoffMs } from '@settee/kit/internal'
+import { backoffMs, maxRetryAfterMs } from '@settee/kit/internal'
 import { createLruCache } from '@settee/kit/internal/lru-cache'
 import { callName } from '../core/call-ids.ts'
 import { appendLog, maxRunsWithLog, stripLog } from '../core/failure-log.ts'
 import { stopLimitMs } from '../core/firings.ts'
 import { isWorkflow } from '../histories/core/history.ts'
 import { lengthOf } from '../core/history.ts'
+import { retryPolicyOf } from '../core/retry-policy.ts'
 import type { JobRights, Member } from '../core/roster.ts'
 import type { Ending, Firing, ShardRun } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
@@ -18,8 +19,9 @@ import {
   maxLineLength,
   maxLingeringOutcomes,
   maxReasonLength,
-  maxResultBytes,
+  maxResultBytesOf,
   pollWaitMs,
+  stoppingReason,
 } from '../protocol/worker-api.ts'
 import type {
   HeldRuns,
@@ -33,15 +35,18 @@ import type {
 import type { Catalog } from './catalog.ts'
 import { fitsInRecord, type Durables } from './durables.ts'
 import type { Eviction } from './eviction/eviction.ts'
-import { buildFirstPage, maxShortHistoryLength } from '../histories/server/pages.ts'
+import { maxShortHistoryLength } from '../histories/server/pages.ts'
 import type { Inspections } from './inspections.ts'
 import type { WorkflowAttempts } from '../histories/server/attempts.ts'
 import { copyPrefix } from './attempt-logs.ts'
-import { keyPartsOf } from './run-keys.ts'
+import type { JobReads } from './job-reads.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
+import { addHistory, buildDetails, buildStart, needsNewWorker } from './starts.ts'
 
 interface Dependencies extends Omit<SchedulerCore, 'limits' | 'now' | 'isWarming' | 'enqueue'> {
   readonly isHeld: () => boolean
+  readonly hasFormatVersion: (version: number) => boolean
+  readonly jobReads: Pick<JobReads, 'isWatched'>
   readonly catalog: Pick<Catalog, 'reconcile' | 'refusals'>
   readonly durables: Pick<Durables, 'settle' | 'isWatched'>
   readonly eviction: Pick<Eviction, 'isLoaded'>
@@ -253,6 +258,7 @@ export class WorkerRegistry {
       const member = this.#scheduler.roster.members.get(id)
       const poll = member && this.#polls.get(member)
       if (poll === undefined) continue
+      if (member!.profile?.readsDetails !== true) this.#takeBackUnreadable(member!)
       const assignments = computeAssignments(
         member!,
         poll,
@@ -309,19 +315,31 @@ export class WorkerRegistry {
     for (const member of this.#polls.keys()) this.#resolvePoll(member, noAssignments)
   }
 
+  #takeBackUnreadable({ runs }: Member): void {
+    const text = 'the worker runs a release of Settee that cannot read this run'
+    for (const [token, run] of runs) {
+      if (run.token === token && needsNewWorker(run.firing))
+        this.#end(run, { token, kind: 'released', text, traceId: '', isUnreadable: true })
+    }
+  }
+
   /** False if the report is large, or a client waits for a result that it brings. */
   #mayLinger(runs: Member['runs'] | undefined, outcomes: readonly Outcome[]): boolean {
-    const { durables, histories } = this.#scheduler
+    const { durables, histories, jobReads } = this.#scheduler
     if (outcomes.length > maxLingeringOutcomes) return false
     return !outcomes.some(({ token, checkpoint }) => {
       const firing = runs?.get(token)?.firing
-      if (firing !== undefined && histories.requests.hasCallers(firing)) return true
-      if (firing === undefined || checkpoint?.wakeAt !== 0) return false
+      if (firing === undefined) return false
+      if (jobReads.isWatched(firing) || histories.requests.hasCallers(firing)) return true
+      if (checkpoint?.wakeAt !== 0) return false
       return (isWorkflow(firing) && histories.isWatched(firing)) || durables.isWatched(firing)
     })
   }
 
-  #end(run: ShardRun, { token, kind: ending, text, traceId, checkpoint }: Outcome): void {
+  #end(run: ShardRun, outcome: Outcome): void {
+    const { token, kind, text, traceId, checkpoint } = outcome
+    const isShutdown = kind === 'lost' && text.startsWith(stoppingReason)
+    const ending = isShutdown && mayRestart(run.firing) ? 'released' : kind
     const { dispatcher, random, writer } = this.#scheduler
     if (checkpoint !== undefined && !fitsInRecord(checkpoint))
       return this.#end(run, {
@@ -336,13 +354,15 @@ export class WorkerRegistry {
     }
     let pauseMs = ending === 'released' ? releasePauseMs : 0
     if (ending === 'failed')
-      pauseMs = Math.ceil(backoffMs(run.attempt, run.firing.job.policy.backoff, random))
+      pauseMs = outcome.pauseMs ?? backoffMs(run.attempt, retryPolicyOf(run.firing).backoff, random)
+    if (outcome.isUnreadable) dispatcher.stuckFirings.noteTried(run)
+    const maxResultLength = maxResultBytesOf(run.shardCount, this.#scheduler.hasFormatVersion(6))
     dispatcher.end(run, {
       ending,
-      pauseMs,
+      pauseMs: Math.min(Math.ceil(pauseMs), maxRetryAfterMs),
       text:
         ending === 'succeeded'
-          ? copyPrefix(text, maxResultBytes)
+          ? text.slice(0, maxResultLength)
           : this.#appendLogIfDead(run, ending, copyPrefix(text, maxReasonLength)),
       traceId: copyPrefix(traceId, maxTraceIdLength),
     })
@@ -365,6 +385,15 @@ export class WorkerRegistry {
       return dispatcher.end(run, { ending: 'released', pauseMs: 0, text: reason, traceId: '' })
     }
     this.#fencedAttempts.set(token, run.firing.job.name)
+    // A handler that ignores its signal ends with its process.
+    const isShutdown = ending === 'lost' && member?.isDraining === true && !member.isConnected
+    if (isShutdown && run.stop === '' && mayRestart(run.firing))
+      return dispatcher.end(run, {
+        ending: 'released',
+        pauseMs: 0,
+        text: stoppingReason,
+        traceId: '',
+      })
     dispatcher.end(run, {
       ending,
       pauseMs: 0,
@@ -385,7 +414,7 @@ export class WorkerRegistry {
     const { state, attemptLogs } = this.#scheduler
     // A worker's text must not be mistaken for a stored log.
     const reason = stripLog(workerText)
-    const isFinalAttempt = ending !== 'released' && attempt >= firing.job.policy.maxAttempts
+    const isFinalAttempt = ending !== 'released' && attempt >= retryPolicyOf(firing).maxAttempts
     const becomesDead =
       firing.stop === '' && (isFinalAttempt || ending === 'hopeless' || ending === 'abandoned')
     const shouldStoreLog =
@@ -398,6 +427,14 @@ export class WorkerRegistry {
     this.#polls.delete(member)
     member.isPolling = false
   }
+}
+
+/**
+ * Whether a run that a clean shutdown has stopped starts again without using an attempt. One with a
+ * single attempt must happen at most once, and sagas and workflows count their steps' attempts themselves.
+ */
+function mayRestart(firing: Firing): boolean {
+  return managerOf(firing.job.name) === undefined && retryPolicyOf(firing).maxAttempts > 1
 }
 
 /** Whether a late response to a report delays nothing in the worker. */
@@ -413,7 +450,7 @@ function canWait(member: Member | undefined): boolean {
 function computeAssignments(
   member: Member,
   { held }: Poll,
-  { state: { at }, eviction, isHeld }: Dependencies,
+  { state: { at }, eviction, isHeld, hasFormatVersion }: Dependencies,
   lastTokenBeforeRestart: number,
 ): Assignments {
   const starts: Start[] = []
@@ -428,11 +465,12 @@ function computeAssignments(
       if (held.get(token) !== false) stops.push({ token, why: run.stop })
     } else if (!held.has(token) && length < maxLength && eviction.isLoaded(run.firing)) {
       // A large payload needs a response of its own.
-      if (length > 0 && run.firing.payload.length > batchLength) {
+      const valuesLength = run.firing.results.reduce(addLength, run.firing.payload.length)
+      if (length > 0 && valuesLength > batchLength) {
         length = batchLength
         continue
       }
-      const isFinalAttempt = run.attempt >= run.firing.job.policy.maxAttempts
+      const isFinalAttempt = run.attempt >= retryPolicyOf(run.firing).maxAttempts
       if (isFinalAttempt && hasFinalAttempt) {
         if (token > member.sentToken) (member.skippedTokens ??= new WeakMap()).set(run, token)
         continue
@@ -440,18 +478,22 @@ function computeAssignments(
       hasFinalAttempt ||= isFinalAttempt
       member.skippedTokens?.delete(run)
       member.sentToken = Math.max(member.sentToken, token)
-      const start = addHistory(buildStart(run), run.firing, at)
+      const details = member.profile!.readsDetails && buildDetails(run.firing, hasFormatVersion(6))
+      const start = addHistory(buildStart(run, details), run.firing, at)
       markDecision(start, member, lastTokenBeforeRestart)
       starts[isFinalAttempt ? 'unshift' : 'push'](start)
       length +=
         start.key.length +
         Math.min(lengthOf(run.firing), start.history ? maxShortHistoryLength : Infinity) +
-        start.payload.length +
-        start.trace.length +
-        start.results.length * maxResultBytes
+        Math.max(valuesLength, start.payload.length) +
+        start.trace.length
     }
   }
   return { isUnknown: false, starts, stops }
+}
+
+function addLength(sum: number, text: string): number {
+  return sum + text.length
 }
 
 /** The journal does not record which runs have a slot, so one from before a restart calls no step. */
@@ -462,31 +504,4 @@ function markDecision(start: Start, member: Member, lastTokenBeforeRestart: numb
       ? member.profile?.deciders?.includes(handler)
       : member.decisionTokens.has(token)
   if (isDecision === true) Object.assign(start, { isDecision })
-}
-
-function addHistory(start: Start, firing: Firing, at: number): Start {
-  if (isWorkflow(firing))
-    return { ...start, payload: firing.payload, history: buildFirstPage(firing, at) }
-  if (firing.history === undefined) return start
-  const { entries, signals } = firing.history
-  return { ...start, sagaHistory: { at, entries: entries.slice(), signals: signals.slice() } }
-}
-
-/** Builds the start message for a leased run. */
-export function buildStart({
-  token,
-  firing,
-  shard,
-  shardCount,
-  attempt,
-  attempts,
-}: ShardRun): Start {
-  const { job, scheduledAt, results, trace } = firing
-  const sent = keyPartsOf(firing)
-  // prettier-ignore
-  return {
-    token, job: sent.job, jobId: job.id, handler: job.policy.handler, key: sent.key, scheduledAt,
-    startedAt: attempts.at(-1)!.startedAt, shard, shardCount, attempt, payload: firing.payload || job.payload,
-    results, wantsResult: job.policy.next.length > 0, trace,
-  }
 }

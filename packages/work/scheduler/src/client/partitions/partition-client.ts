@@ -8,6 +8,7 @@ import { isSetteeError, runWithContext, type Timer } from '@settee/kit/internal'
 import { eagerExchanges } from '../../protocol/eager.ts'
 import { exchanges, protocol } from '../../protocol/frames.ts'
 import { inspectionExchanges } from '../../protocol/inspections.ts'
+import { jobClientExchanges } from '../../protocol/job-client.ts'
 import { historyExchanges } from '../../histories/protocol/frames.ts'
 import { partitionOfId, partitionOfToken } from '../../protocol/partition-map.ts'
 import { partitionExchanges, routesWaitMs } from '../../protocol/partitions.ts'
@@ -34,6 +35,7 @@ const exchangesByName: Readonly<Record<string, Exchange>> = {
   ...historyExchanges,
   ...eagerExchanges,
   ...inspectionExchanges,
+  ...jobClientExchanges,
   ...partitionExchanges,
 }
 const names = new Map(Object.entries(exchangesByName).map(([name, one]) => [one, name]))

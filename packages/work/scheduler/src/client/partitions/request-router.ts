@@ -1,6 +1,7 @@
 /** Chooses the partition for each request of one client, in its own process or on a node. */
 import type { EagerRequest, EagerResponse } from '../../protocol/eager.ts'
 import { inspectionExchanges } from '../../protocol/inspections.ts'
+import type { ChangeRequest } from '../../protocol/job-client.ts'
 import { isWorkflowJob } from '../../protocol/job-name.ts'
 import { partitionOfId, partitionOfToken } from '../../protocol/partition-map.ts'
 import type { HeldRuns, Profile, Report, ReportReceipt } from '../../protocol/worker-api.ts'
@@ -25,6 +26,8 @@ const byId = new Set([
   'request',
   'prepareRun',
   'runOutcome',
+  'status',
+  'result',
 ])
 for (const name of Object.keys(inspectionExchanges)) byId.add(name)
 const byToken = new Set([
@@ -40,11 +43,15 @@ const byToken = new Set([
 
 /** Returns the firing that a request is about, if it names one by its id. */
 export function firingOfRequest(name: string, request: unknown): FiringName | undefined {
-  if (name === 'launch' || name === 'launchRun' || name === 'start')
+  if (name === 'launch' || name === 'launchRun' || name === 'start' || name === 'submit')
     return (request as { call: FiringName }).call
   if (name === 'awaitEnds') {
     const { job, ids } = request as { job: string; ids: readonly string[] }
     return { job, id: ids[0] ?? '' }
+  }
+  if (name === 'change') {
+    const { job, change } = request as ChangeRequest
+    return 'id' in change ? { job, id: change.id } : undefined
   }
   if (name === 'query') return firingOfQuery(request as { job: string; text: string })
   return byId.has(name) ? (request as FiringName) : undefined

@@ -4,11 +4,13 @@
  */
 import { maxDrainMs, mayRunTogether, type Isolation } from '@settee/kit/internal'
 import { adjustCount } from '../../core/lanes.ts'
-import { defaultPolicy, type JobOptions } from '../../core/options.ts'
+import { defaultPolicy, type Definition } from '../../core/options.ts'
 import {
   anyHandler,
   batchLength,
   longRunMs,
+  maxConcurrency,
+  type Offer,
   type Profile,
   type Start,
 } from '../../protocol/worker-api.ts'
@@ -29,6 +31,7 @@ interface HandlerLimits {
   readonly concurrency: number
   /** The wait counts towards the run's timeout. */
   readonly maxWaitMs: number
+  readonly takesBatches: boolean
 }
 
 const maxWaitMs = 5000
@@ -47,12 +50,7 @@ export class WorkerSlots {
   setProfile({ concurrency, handlers, deciders = [] }: Profile): void {
     this.#deciders = deciders
     this.#concurrency = concurrency
-    this.#limits = new Map(
-      handlers.map((one) => [
-        one.name,
-        { concurrency: one.concurrency, maxWaitMs: timeoutOf(one.options) / 4 },
-      ]),
-    )
+    this.#limits = new Map(handlers.map((one) => [one.name, readLimits(one)]))
   }
 
   /** Whether a new run could start at once. */
@@ -118,8 +116,13 @@ export class WorkerSlots {
 
   #fits(handler: string, counts: ReadonlyMap<string, number>): boolean {
     const count = (counts.get(handler) ?? 0) + (counts.get('') ?? 0)
-    const limit = this.#limitsOf(handler)?.concurrency ?? Infinity
-    return this.running.size < this.#concurrency && count < limit
+    const { concurrency = Infinity, takesBatches } = this.#limitsOf(handler) ?? {}
+    if (count >= concurrency) return false
+    if (takesBatches) return this.running.size < 2 * maxConcurrency
+    let unbatchedCount = this.running.size
+    for (const [name, one] of counts)
+      if (this.#limits.get(name)?.takesBatches) unbatchedCount -= one
+    return unbatchedCount < this.#concurrency
   }
 
   /** By handler. The runs of unknown handlers have an empty name, and count for every handler. */
@@ -138,14 +141,15 @@ export class WorkerSlots {
   }
 }
 
-function timeoutOf(options: string): number {
+function readLimits({ concurrency, options }: Offer): HandlerLimits {
+  let declared: Definition = {}
   try {
-    const { timeoutMs } = JSON.parse(options) as JobOptions
-    return Number(timeoutMs) || defaultPolicy.timeoutMs
+    declared = { ...(JSON.parse(options) as Definition) }
   } catch {
     // The offer declares no job, or the scheduler refuses its declaration.
-    return defaultPolicy.timeoutMs
   }
+  const maxWaitMs = (Number(declared.timeoutMs) || defaultPolicy.timeoutMs) / 4
+  return { concurrency, maxWaitMs, takesBatches: declared.batch === true }
 }
 
 /** The approximate size of a start in a frame, in characters. */

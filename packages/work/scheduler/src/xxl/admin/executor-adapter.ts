@@ -11,7 +11,7 @@ import {
   type Assignments,
   type Start,
 } from '../../protocol/worker-api.ts'
-import { buildStart } from '../../server/worker-registry.ts'
+import { buildStart } from '../../server/starts.ts'
 import type { Scheduler } from '../../server/scheduler.ts'
 import { callTimeoutMs, post, type Peer, type Sender } from '../http.ts'
 import { codes, registerIntervalMs } from '../messages.ts'

@@ -8,7 +8,7 @@ import type { AppContext } from '@settee/boot/internal'
 import { longestTimerMs, RecentIds, type Timer } from '@settee/kit/internal'
 import { stopLimitMs } from '../../core/firings.ts'
 import { messageCatalog } from '../../message-catalog.ts'
-import { checkPayload } from '../../protocol/call.ts'
+import { checkSmallPayload } from '../../protocol/call.ts'
 import type {
   WorkerApi,
   HeldRuns,
@@ -136,7 +136,7 @@ export class TriggerQueue implements WorkerApi {
     if (trigger.glueType !== 'BEAN') throw refusal(scriptsRefusal)
     if (!this.#freeSlots.has(handler))
       throw refusal(`job handler [${escapeTags(handler.slice(0, 255))}] not found`)
-    checkPayload(handler, trigger.executorParams)
+    checkSmallPayload(handler, trigger.executorParams)
     if (
       this.#openLogIds.size + this.callbacks.length >= maxOpen ||
       (this.#queues.get(jobId)?.length ?? 0) >= maxOpen / 4

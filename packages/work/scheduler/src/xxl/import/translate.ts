@@ -4,7 +4,7 @@ import { withFollowUpJobs } from '../../core/limits.ts'
 import { specOf, type Definition, type JobOptions, type Spec } from '../../core/options.ts'
 import { nameWeekdays } from '../../time/cron-weekdays.ts'
 import { badOption } from '../../errors.ts'
-import { checkPayload } from '../../protocol/call.ts'
+import { checkSmallPayload } from '../../protocol/call.ts'
 import { checkTiming } from '../../time/timetable.ts'
 import { payloadOf, scriptsRefusal } from '../messages.ts'
 import type { Row } from './tables.ts'
@@ -44,7 +44,7 @@ export function translate(
       const definition = { ...draft.definition, next }
       const spec = specOf(job, definition)
       checkTiming(spec.timing)
-      checkPayload(job, spec.payload)
+      checkSmallPayload(job, spec.payload)
       if (withFollowUpJobs(next, (one) => specs.get(one)).has(job))
         throw badOption('its child jobs lead back to it, which would be an endless cycle')
       specs.set(job, spec)
