@@ -55,7 +55,7 @@ export function Serve<Offered extends Methods>(
 
 /**
  * Calls the method for each message of a topic, as `consume` does. The group defaults to the
- * application's name.
+ * application's name. `onFailure` may be the name of another method of the class.
  *
  * ```ts
  * @Consume(orders, { group: 'mail' })
@@ -64,10 +64,20 @@ export function Serve<Offered extends Methods>(
  */
 export function Consume<Body>(
   topic: Topic<Body>,
-  options?: ConsumeOptions<NoInfer<Body>>,
+  options?: Omit<ConsumeOptions<NoInfer<Body>>, 'onFailure'> & {
+    readonly onFailure?: ConsumeOptions<NoInfer<Body>>['onFailure'] | string
+  },
 ): TypedMethodDecorator<Handler<Body>> {
   checkDefinition('@Consume()', 'topic()', topic)
-  return decorateMethod('@Consume', (handle) => consume(topic, handle, options))
+  const { onFailure: given, ...rest } = options ?? {}
+  return decorateMethod(
+    '@Consume',
+    (handle, _name, call) => {
+      const onFailure = typeof given === 'string' ? call.bind(undefined, given) : given
+      return consume(topic, handle, { ...rest, ...(onFailure && { onFailure }) })
+    },
+    typeof given === 'string' ? [given] : [],
+  )
 }
 
 /**
@@ -109,16 +119,18 @@ function decorateMethod(
   createModule: (
     handle: (...args: unknown[]) => unknown,
     name: string,
+    call: Parameters<HandlerDeclaration['createModule']>[0],
   ) => ReturnType<HandlerDeclaration['createModule']>,
+  otherKeys: readonly string[] = [],
 ): TypedMethodDecorator<unknown> {
   return (prototype, key, descriptor) => {
     checkMethod(decorator, prototype, key, descriptor)
     declareHandler(prototype, {
       decorator,
       key,
-      methodKeys: [key],
+      methodKeys: [key, ...otherKeys],
       createModule: (call, className) =>
-        createModule(call.bind(undefined, key), `${className}.${String(key)}`),
+        createModule(call.bind(undefined, key), `${className}.${String(key)}`, call),
     })
   }
 }

@@ -15,6 +15,7 @@ import {
   numberOptions,
 } from '@settee/kit/internal'
 import type { BackoffOptions, OptionNames } from '@settee/kit/internal'
+import type { Limit } from '@settee/scheduler/internal/permits'
 import { badOption } from '../errors.ts'
 import { defaultBackoff, defaultOwnTerms, maxLeaseOrDelayMs } from '../protocol/engine.ts'
 import { maxReceiveCount, onDeadLetterValues, type OwnTerms } from '../protocol/engine.ts'
@@ -80,6 +81,13 @@ export interface ConsumeOptions<Body = unknown> {
    * dead letter stays. Use `fromContext(...)` to create the function when the application starts.
    */
   readonly onFailure?: FailureHandler<Body> | FromContext<FailureHandler<Body>>
+  /**
+   * From `defineLimit`. Each attempt waits for a permit, which uses no attempt and does not count
+   * towards `timeoutMs`. Jobs and steps with the same limit share its counts.
+   */
+  readonly limit?: Limit
+  /** Returns the key under which the limit counts a message, such as its tenant. Default: one key. */
+  readonly limitKey?: (body: Body) => string
 }
 
 const optionNames: OptionNames<ConsumeOptions> = {
@@ -94,6 +102,8 @@ const optionNames: OptionNames<ConsumeOptions> = {
   timeoutMs: true,
   from: true,
   onFailure: true,
+  limit: true,
+  limitKey: true,
 }
 
 const numberRules = {
@@ -127,7 +137,9 @@ export function consume<Body>(
 ): Module {
   const topicName = checkTopic(topic)
   const plan = planOf(options)
-  const { onFailure } = options
+  const { onFailure, limit, limitKey } = options
+  if (limitKey !== undefined && (limit === undefined || typeof limitKey !== 'function'))
+    throw badOption('limitKey needs a limit, and must be a function such as (body) => body.tenant')
   if (onFailure !== undefined && typeof onFailure !== 'function' && !isFromContext(onFailure))
     throw badOption('onFailure must be a function, or the result of fromContext()')
   if (typeof handler !== 'function' && !isFromContext(handler))
@@ -172,8 +184,11 @@ export function consume<Body>(
             const engine = await openBroadcast(ctx, queueConnection.engine, topicName, groupPlan)
             source = { ...source, engine, instance: `@${queueConnection.client.slice(-8)}` }
           }
-          createConsumer = () =>
-            new Loaded(ctx, source, topic, { ...groupPlan, hooks }, refuseFactory(handle))
+          const limiter =
+            limit &&
+            new (await import('./limiter.ts')).Limiter(ctx, limit, limitKey, plan.concurrency)
+          const fullPlan = { ...groupPlan, hooks: { ...hooks, limiter } }
+          createConsumer = () => new Loaded(ctx, source, topic, fullPlan, refuseFactory(handle))
           consumer = createConsumer()
         },
         open: async () => consumer.start(),

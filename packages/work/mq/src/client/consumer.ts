@@ -29,7 +29,8 @@ import { toStoredTopic } from '../protocol/topic-name.ts'
 import { contextOf } from './spans.ts'
 import { decodeBody } from './decode-body.ts'
 import { HandledMessage, type Attempt, type Message, type Reception } from './handled-message.ts'
-import { callsOnFailure, decideOutcome, lastAttemptOf } from './outcomes.ts'
+import type { Limiter } from './limiter.ts'
+import { callsOnFailure, decideOutcome, lastAttemptOf, OutcomeError } from './outcomes.ts'
 import type { RetryRules, Stage } from './outcomes.ts'
 import { checkBody, type Topic } from './topic.ts'
 
@@ -45,6 +46,7 @@ export type FailureHandler<Body> = (body: Body, message: Message, error: Error) 
 export interface Hooks<Body> {
   readonly wrappers?: HandlerWrappers
   readonly onFailure?: FailureHandler<Body> | undefined
+  readonly limiter?: Limiter<Body> | undefined
 }
 
 export interface Plan extends Pick<
@@ -85,6 +87,8 @@ interface Job extends Attempt {
   renewedMs: number
   renewalSentMs: number
   renewal: Promise<void> | undefined
+  /** While it waits for a permit, it cannot time out. */
+  awaitsPermit: boolean
   hasBegun: boolean
   /**
    * Jobs in the same lane run one at a time. The lane is empty if the job has no such restriction.
@@ -155,6 +159,7 @@ export class Consumer<Body> {
     const { instance = '' } = source
     const hasOnFailure = hooks.onFailure !== undefined
     this.#hooks = hooks
+    if (hooks.limiter) hooks.limiter.onParked = () => this.#onChange?.()
     this.#rules = { maxAttempts, backoff, random, isBroadcast: instance !== '', hasOnFailure }
     this.#reception = { topic: topic.name, group, instance, clock, log }
     this.#ctx = { clock, random, log, tracer, guard, meter }
@@ -186,13 +191,16 @@ export class Consumer<Body> {
   async stop(limitMs: number): Promise<void> {
     const { clock } = this.#ctx
     const { promise: drainDeadline, resolve } = Promise.withResolvers<void>()
+    const reason = mqError('SETTEE_MQ_CLOSED', 'the application is stopping')
     let timer = clock.after(limitMs, () => {
-      const reason = mqError('SETTEE_MQ_CLOSED', 'the application is stopping')
       for (const job of this.#jobs) this.#abort(job, reason, release)
       timer = clock.after(2 * watchIntervalMs, resolve)
     })
     this.#stopping.abort()
-    for (const job of this.#jobs) if (job.startMs === undefined) void this.#end(job, release)
+    for (const job of this.#jobs) {
+      if (job.startMs === undefined) void this.#end(job, release)
+      else if (job.awaitsPermit) this.#abort(job, reason, release)
+    }
     this.#onChange?.()
     await Promise.race([this.#loop, drainDeadline])
     timer.cancel()
@@ -207,7 +215,8 @@ export class Consumer<Body> {
     for (let failures = 0; !signal.aborted;) {
       // Pending acknowledgements may overlap the next receive. To keep them from accumulating,
       // those beyond `concurrency` occupy handler slots.
-      const busyCount = this.#jobs.size - this.#overdueJobs.size
+      const parkedCount = this.#hooks.limiter?.parkedCount ?? 0
+      const busyCount = Math.max(this.#jobs.size - this.#overdueJobs.size - parkedCount, 0)
       const maxCount = concurrency - busyCount - Math.max(this.#settlingCount - concurrency, 0)
       if (maxCount > 0) {
         try {
@@ -267,6 +276,7 @@ export class Consumer<Body> {
       renewedMs: nowMs,
       renewalSentMs: nowMs,
       renewal: undefined,
+      awaitsPermit: false,
       hasBegun: false,
       hasSucceeded: false,
       controller: undefined,
@@ -307,7 +317,9 @@ export class Consumer<Body> {
       stage = 'validating'
       const checked = topic.schema === undefined ? body : await checkBody(topic, body)
       stage = 'handling'
-      await this.#handle(checked, job)
+      const { limiter } = this.#hooks
+      const isLimited = limiter !== undefined && job.delivery.failure === undefined
+      await (isLimited ? this.#handleLimited(limiter, checked, job) : this.#handle(checked, job))
       job.hasSucceeded = job.controller?.signal.aborted !== true
     } catch (thrown) {
       error = thrown ?? 'the handler failed without an error value'
@@ -321,6 +333,19 @@ export class Consumer<Body> {
     }
     void this.#end(job, job.pendingOutcome?.outcome ?? outcome, job.pendingOutcome?.reason ?? error)
     if (job.lane !== redeliveryLane) this.#leaveLane(job)
+  }
+
+  async #handleLimited(limiter: Limiter<Body>, body: Body, job: Job): Promise<void> {
+    if (this.#stopping.signal.aborted) throw new OutcomeError('release', 'the consumer is stopping')
+    job.awaitsPermit = true
+    const leave = await limiter.enter(body, (job.controller ??= new AbortController()).signal)
+    job.awaitsPermit = false
+    job.startMs = this.#ctx.clock.monotonic()
+    try {
+      await this.#handle(body, job)
+    } finally {
+      leave()
+    }
   }
 
   #invoke(handler: Handler<Body>, body: Body, job: Job): unknown {
@@ -373,23 +398,11 @@ export class Consumer<Body> {
     if (!this.#jobs.delete(job)) return
     const { clock, log } = this.#ctx
     const { group } = this.#plan
-    const { span } = job.context
     const { topic, id: messageId } = job.delivery.message
     const { engine } = this.#source
     const nowMs = clock.monotonic()
     if (job.pendingOutcome !== undefined) this.#overdueJobs.delete(job)
-    if (outcome?.kind !== 'release' && job.startMs !== undefined) {
-      const seconds = (nowMs - job.startMs) / 1000
-      this.#handleSeconds[outcome === ack ? 'ok' : 'failed'].record(seconds, span)
-      if (outcome !== ack)
-        log.warn(judgeFailure(error).error, {
-          topic,
-          group,
-          messageId,
-          attempt: job.delivery.attempt,
-        })
-    }
-    span?.end(error)
+    this.#record(job, outcome, error, nowMs)
     this.#settlingCount++
     this.#onChange?.()
     try {
@@ -411,6 +424,20 @@ export class Consumer<Body> {
     if (job.lane === redeliveryLane && job.startMs !== undefined) this.#leaveLane(job)
     this.#settlingCount--
     this.#onChange?.()
+  }
+
+  #record(job: Job, outcome: Outcome | undefined, error: unknown, nowMs: number): void {
+    const { span } = job.context
+    const { message, attempt } = job.delivery
+    if (outcome?.kind !== 'release' && job.startMs !== undefined) {
+      const seconds = (nowMs - job.startMs) / 1000
+      this.#handleSeconds[outcome === ack ? 'ok' : 'failed'].record(seconds, span)
+      if (outcome !== ack) {
+        const fields = { topic: message.topic, group: this.#plan.group, messageId: message.id }
+        this.#ctx.log.warn(judgeFailure(error).error, { ...fields, attempt })
+      }
+    }
+    span?.end(job.awaitsPermit && outcome?.kind === 'release' ? undefined : error)
   }
 
   #abort(job: Job, reason: Error, outcome?: Outcome): void {
@@ -437,7 +464,8 @@ export class Consumer<Body> {
     const nowMs = this.#ctx.clock.monotonic()
     for (const job of this.#jobs) {
       this.#sendNote(job)
-      if (job.pendingOutcome === undefined && nowMs - (job.startMs ?? nowMs) >= timeoutMs) {
+      const mayTimeOut = job.pendingOutcome === undefined && !job.awaitsPermit
+      if (mayTimeOut && nowMs - (job.startMs ?? nowMs) >= timeoutMs) {
         const timeoutError = mqError(
           'SETTEE_MQ_TIMEOUT',
           `the handler did not finish within its timeoutMs of ${timeoutMs}`,

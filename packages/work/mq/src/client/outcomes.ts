@@ -11,9 +11,12 @@ import type { Delivery, Outcome } from '../protocol/engine.ts'
  */
 export class OutcomeError extends Error {
   readonly kind: 'dead' | 'release'
+  /** When a released message is delivered again. */
+  readonly afterMs: number
 
-  constructor(kind: 'dead' | 'release', reason: string) {
+  constructor(kind: 'dead' | 'release', reason: string, afterMs = 0) {
     super(reason)
+    this.afterMs = afterMs
     this.kind = kind
   }
 }
@@ -51,15 +54,15 @@ export function decideOutcome(
   badBodyStage?: Stage,
 ): Outcome {
   const { attempt, failure, isOwnQueue } = delivery
-  const chosenKind = thrown instanceof OutcomeError ? thrown.kind : undefined
-  if (chosenKind === 'release') return release
+  const chosen = thrown instanceof OutcomeError ? thrown : undefined
+  if (chosen?.kind === 'release') return { ...release, afterMs: chosen.afterMs }
   const verdict = judgeFailure(thrown)
   const reason = describeFailure(verdict.error)
   // No other process gets a broadcast message, and an instance's code never changes.
   const mayBeNewer = badBodyStage === 'validating' && !rules.isBroadcast
   if (mayBeNewer && failure === undefined)
     return { kind: 'release', afterMs: unknownBodyRetryMs, reason: unknownBodyReason(reason) }
-  const isFinal = verdict.isFinal || chosenKind === 'dead' || (badBodyStage && !mayBeNewer)
+  const isFinal = verdict.isFinal || chosen !== undefined || (badBodyStage && !mayBeNewer)
   // Otherwise the queue knows the limit, and may spare an attempt.
   const decidesLimit = rules.maxAttempts > 0 || callsOnFailure(delivery, rules)
   const isLast = failure === undefined && decidesLimit && attempt >= lastAttemptOf(delivery, rules)
