@@ -8,7 +8,7 @@ import { defineLimit, limitKeyHeader, type Rate } from '../../protocol/limit.ts'
 
 /** The clocks of the partitions advance in steps of this length, one after the other. */
 const stepMs = 250
-const seedCount = Number(process.env['SETTEE_QUOTA_SEEDS'] ?? 12)
+const seedCount = 20
 
 function checkRate(times: readonly number[], { count, periodMs }: Rate): void {
   for (let i = count; i < times.length; i++) {
