@@ -26,7 +26,9 @@ test('a quota, a held permit and the large contexts of an open transaction outla
   const sizes: number[] = []
   let runCount = 0
   const { context } = await startApp(t, nodes, [
-    schedule('mail', { limit: daily }, () => void runCount++),
+    schedule('mail', { limit: daily }, () => {
+      runCount++
+    }),
   ])
   const enqueue = (count: number) =>
     Promise.all(Array.from({ length: count }, () => jobs(context).enqueue('mail')))

@@ -96,6 +96,20 @@ it('an offer that a running workflow does not take goes to the next', async () =
   assert.deepEqual((await claim(workflows, 'waiter'))!.granted, [])
 })
 
+it('the start of a step counts towards a quota after a restart', async () => {
+  const daily = defineLimit('daily', { rate: { count: 1, periodMs: 86_400_000 } })
+  const request = { claims: [{ tag: 'pay', limit: daily, key: '' }] }
+  const workflows = await HistoryCluster.start()
+  await workflows.launch('first')
+  assert.deepEqual((await claim(workflows, 'first', request))!.granted, ['pay'])
+  await workflows.end('first')
+  await workflows.checkRecovery()
+  await workflows.cluster.pass(3000)
+  await workflows.launch('second')
+  assert.deepEqual((await claim(workflows, 'second', request))!.granted, [])
+  assert.equal(viewOf(workflows.cluster).items[0]!.rates[0]!.startCount, 1)
+})
+
 it('a delayed request does not end a later permit', async () => {
   const workflows = await startQueue()
   await assert.rejects(claim(workflows, 'holder', { sequence: 0, claims: [] }), {
