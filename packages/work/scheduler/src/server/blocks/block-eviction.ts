@@ -98,7 +98,7 @@ export class BlockEviction {
   admit(job: string, shortage: string): void {
     const { state } = this.#ports.host
     if (state.blocks.room === undefined && !parseJobName(job).isDurable) this.#updateRoom()
-    if (this.#hasGrown()) this.#packing.run()
+    if (this.lines.crowded.size > 0 || this.#hasGrown()) this.#packing.run()
     if (shortage === '') return
     if (this.canMakeRoom(job))
       throw jobError('SETTEE_JOB_BUSY', `${shortage}, and they are still being moved to the table`)
@@ -210,10 +210,11 @@ export class BlockEviction {
   async #pack(): Promise<boolean> {
     const { host, isRunning, failures } = this.#ports
     const { state, limits, steadyMs } = host
+    if (!this.isPacking) this.lines.crowded.clear()
     if (!isRunning() || !this.isPacking || host.writer.refusal !== undefined) return false
     const isIdleRound = steadyMs >= this.#idle.dueMs
     const isUrgent = this.#hasGrown()
-    const open = isUrgent || isIdleRound ? this.#listOpen(isUrgent ? Infinity : this.#idle.id) : []
+    const open = this.#listOpen(isUrgent, isIdleRound)
     const groups = [...open, ...this.#listEnded(isIdleRound)]
     const waiting = open.filter(({ kind }) => isLineKind(kind))
     for (const { job, line: name, firings } of waiting) {
@@ -237,14 +238,18 @@ export class BlockEviction {
     return groups.length > 0 && !isIdleRound
   }
 
-  #listOpen(lastId: number): Group[] {
+  #listOpen(isUrgent: boolean, isIdleRound: boolean): Group[] {
     const { state, limits } = this.#ports.host
-    if (!hasRoomInTable(state, limits)) return []
-    const jobs = new Set<Job>()
-    for (const { job } of state.firings.values()) jobs.add(job)
-    this.#busyJobCount = Math.max(jobs.size, 1)
+    const crowded = new Set(this.lines.crowded)
+    this.lines.crowded.clear()
+    const isForAll = isUrgent || isIdleRound
+    if ((!isForAll && crowded.size === 0) || !hasRoomInTable(state, limits)) return []
+    const jobs = new Set(crowded)
+    for (const { job } of isForAll ? state.firings.values() : []) jobs.add(job)
+    if (isForAll) this.#busyJobCount = Math.max(jobs.size, 1)
     const head = this.#sizeHead()
-    const mayPack = (firing: Firing): boolean => firing.id <= lastId && this.#packer.mayPack(firing)
+    const mayPack = (firing: Firing): boolean =>
+      (isUrgent || crowded.has(firing.job) || firing.id <= this.#idle.id) && this.#packer.mayPack(firing)
     const ordinary = [...jobs].filter(({ name }) => !parseJobName(name).isDurable)
     return ordinary.flatMap((job) => this.#candidates.list(job, head, mayPack))
   }

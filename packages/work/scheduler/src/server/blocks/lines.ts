@@ -6,12 +6,15 @@
  * A job has one line for each priority, and a further one for each limit key with many firings. A job
  * whose options make its firings wait for each other has only one, and `activateQueued` keeps its order.
  */
+import { maxBlockCount } from '../../core/blocks/block.ts'
 import { activatesInOrder } from '../../core/firings.ts'
 import { readLimitKey } from '../../core/permits/limit-key.ts'
 import type { Block, Firing, Job } from '../../core/state.ts'
 import { limitKeyHeader } from '../../protocol/limit.ts'
 import type { Failures } from '../eviction/failures.ts'
 import type { EvictionHost } from '../eviction/ports.ts'
+
+const maxTailCount = 2 * maxBlockCount
 
 /** What only the leader knows about a line. */
 export class Line {
@@ -32,9 +35,13 @@ export class Line {
 
 export class Lines {
   readonly byJob = new Map<Job, Map<string, Line>>()
+  /** The jobs with a tail that is worth packing, even while memory has room. */
+  readonly crowded = new Set<Job>()
   readonly #host: EvictionHost
   readonly #failures: Failures
-  readonly #limitKeys = new WeakMap<Firing, string>()
+  /** A name is asked for often, and a new string would have to be hashed each time. */
+  readonly #sharedNames: string[] = []
+  readonly #ownNames = new WeakMap<Firing, string>()
 
   constructor(host: EvictionHost, failures: Failures) {
     this.#host = host
@@ -47,18 +54,19 @@ export class Lines {
 
   /** Returns the name of the line that the firing shares with all limit keys. */
   sharedNameOf({ job, priority }: Firing): string {
-    return activatesInOrder(job) ? '' : `${priority || job.policy.priority}:`
+    const number = priority || job.policy.priority
+    return activatesInOrder(job) ? '' : (this.#sharedNames[number] ??= `${number}:`)
   }
 
   /** Returns the name that the line of the firing's limit key has or would have. */
   ownNameOf(firing: Firing): string {
     const { job, trace } = firing
     const hasTurns = (job.version === 0 || job.policy.limit !== undefined) && !activatesInOrder(job)
-    if (!hasTurns || !trace.includes(limitKeyHeader)) return this.sharedNameOf(firing)
-    return (
-      this.sharedNameOf(firing) +
-      this.#limitKeys.getOrInsertComputed(firing, () => readLimitKey(trace))
-    )
+    const shared = this.sharedNameOf(firing)
+    if (!hasTurns || !trace.includes(limitKeyHeader)) return shared
+    if (!this.#ownNames.get(firing)?.startsWith(shared))
+      this.#ownNames.set(firing, shared + readLimitKey(trace))
+    return this.#ownNames.get(firing)!
   }
 
   nameOf(firing: Firing): string {
@@ -98,7 +106,7 @@ export class Lines {
     const end = this.findHeadEnd(job, name)
     // A firing that the state does not have yet has the id 0.
     if (id === 0 || id < end) return id !== 0 || end === Infinity
-    this.lineOf(job, name).held.add(firing)
+    if (this.lineOf(job, name).held.add(firing).size % maxTailCount === 0) this.crowded.add(job)
     return false
   }
 

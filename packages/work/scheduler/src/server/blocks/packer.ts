@@ -97,7 +97,8 @@ export class Packer {
     }
     const times = entries.map(({ at }) => at)
     const at = isTimedKind(kind) ? Math.min(...times) : Math.max(...times)
-    const { bytes, write, checksum } = encodeRow(blockRow, entries, pickWrite(random))
+    const sizeBytes = entries.reduce((sum, one) => sum + one.bytes.length + one.key.length + 24, 0)
+    const { bytes, write, checksum } = encodeRow(blockRow, entries, pickWrite(random), sizeBytes)
     // prettier-ignore
     const command = {
       job: job.name, kind, line, write, checksum, at, keptUntilMs, sizeBytes: bytes.length,

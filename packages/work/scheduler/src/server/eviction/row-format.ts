@@ -47,7 +47,9 @@ export function pickWrite(random: Random): number {
   return random.below(2 ** 20) * 2 ** 32 + random.u32()
 }
 
-export function encodeRow<Value>(field: Field<Value>, value: Value, write: number): EncodedRow {
+/** @param sizeBytes an estimate for a large row. */
+export function encodeRow<Value>(field: Field<Value>, value: Value, write: number, sizeBytes = 0): EncodedRow {
+  if (sizeBytes > maxReusedBytes) writer = new ByteWriter(sizeBytes, sizeRange.max)
   writer ??= new ByteWriter(undefined, sizeRange.max)
   writer.reset()
   version.write(writer, 1)
