@@ -4,6 +4,7 @@ import type { Firing, State } from '../../src/core/state.ts'
 import type { StoredSignal } from '../../src/protocol/durable.ts'
 import { decodeReply } from '../../src/histories/protocol/history.ts'
 import { entryOf, idOfSignal, jobs, payloadOf, signalOf } from './contents.ts'
+import { OrderModel, type Order } from './order-model.ts'
 import type { World } from './world.ts'
 
 export interface History {
@@ -25,10 +26,13 @@ export class Facts {
   /** The ids of the ended firings that the archive lacks. */
   readonly unarchived = new Set<number>()
   readonly mails = new Map<string, 'waiting' | 'started' | 'cancelled'>()
+  readonly orders = new Map<number, Order>()
 }
 
 export class Checker {
   facts = new Facts()
+  /** The number of durable commands that cancel or retry. */
+  changeCount = 0
   readonly #world: World
 
   constructor(world: World) {
@@ -79,14 +83,16 @@ export class Checker {
     this.facts.unarchived.add(id)
   }
 
-  /** Call this for each durable command, with the state after its record. */
-  onCommand({ leases }: State, { kind, content }: Command): void {
-    const { mails } = this.facts
+  /** Call this for each durable command, with the state after it. */
+  onCommand(state: State, command: Command, result: number): void {
+    const [{ leases }, { kind, content }, { mails, orders }] = [state, command, this.facts]
+    new OrderModel(this.#world, orders).apply(state, command, result)
+    if (kind === 'cancel' || kind === 'retry') this.changeCount++
     this.#world.count(`${kind} commands`)
     if (kind === 'call') {
       const { job, key } = content as Content<'call'>
       if (job === jobs.mail && !mails.has(key)) mails.set(key, 'waiting')
-    } else if (kind === 'cancel') {
+    } else if (kind === 'cancel' && (content as Content<'cancel'>).job === jobs.mail) {
       for (const key of mails.keys()) mails.set(key, 'cancelled')
     } else if (kind === 'start') {
       const { firing } = leases.open.get((content as Content<'start'>).run) ?? {}

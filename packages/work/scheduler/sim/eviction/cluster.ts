@@ -12,6 +12,7 @@ export class Cluster {
   readonly checker: Checker
   readonly storage: Storage
   readonly process: SimulatedProcess
+  readonly upgradeMs: number
   leader: Leader
   readonly #world: World
   readonly #around: Surroundings
@@ -28,12 +29,13 @@ export class Cluster {
       ...defaultLimits, silenceMs: 8000, rememberedCalls,
       evictAfterMs: chance.pick([1, 1, 400]), maxEvicted: chance.pick([5, 1000, 1000]),
       evictionTuning: {
-        leadMs: 600, minWaitMs: 700, minIdleMs: 0, scanPauseMs: 2000, maxWokenCount: chance.pick([1, 100]),
+        leadMs: 600, minWaitMs: 700, minIdleMs: 0, scanPauseMs: 2000, maxWokenCount: chance.pick([1, 4, 100]),
         inlineLength: chance.pick([0, 200, 5000]), partLength: chance.pick([300, 5000]),
       },
     }
+    const upgradeMs = (this.upgradeMs = chance.pick([0, 0, 7000, Infinity]))
     const mayFail = () => this.#mayFail()
-    this.#around = { world, storage, checker, limits, lostUntilMs: new Map(), mayFail }
+    this.#around = { world, storage, checker, limits, upgradeMs, lostUntilMs: new Map(), mayFail }
     this.leader = new Leader(this.#around, this.process.clock)
     world.spawn(this.#injectFaults())
   }

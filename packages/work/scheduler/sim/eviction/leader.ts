@@ -18,6 +18,8 @@ export interface Surroundings {
   readonly storage: Storage
   readonly checker: Checker
   readonly limits: SchedulerLimits
+  /** From this time on, ordinary jobs use blocks instead of stubs. */
+  readonly upgradeMs: number
   /** Until when the rows of each firing cannot be read. */
   readonly lostUntilMs: Map<number, number>
   /** Called between any two writes. It may end the term. */
@@ -57,7 +59,8 @@ export class Leader {
       this.#machine = machine
       return { propose: this.#propose }
     }
-    const ctx = { clock, random: world.chance.random, log, meter: silentMeter, replicate }
+    const hasFormatVersion = (version: number) => version < 6 || world.nowMs >= around.upgradeMs
+    const ctx = { clock, random: world.chance.random, log, meter: silentMeter, replicate, hasFormatVersion }
     const openRows = () => this.#openRows()
     this.scheduler = new Scheduler({ ...ctx, openRows } as unknown as SchedulerContext, limits)
     this.scheduler.rowHolders.add(() => this.#unarchived)

@@ -1,5 +1,5 @@
 /**
- * Simulates one seed: sagas, workflows and delayed jobs are evicted and woken under faults. Then
+ * Simulates one seed: sagas, workflows and jobs are evicted and woken under faults. Then
  * the faults stop, all work must end and reach the archive, and no row may be left.
  *
  *     clients, Worker ─► Cluster ─► Leader ─► Storage: journal, table, follower ─► Checker
@@ -8,6 +8,7 @@ import type { SeedResult } from '@settee/sim/seeded-world'
 import type { Scheduler } from '../../src/server/scheduler.ts'
 import { Cluster } from './cluster.ts'
 import { jobOf, jobs, payloadOf, signalOf } from './contents.ts'
+import { OrderClient } from './order-client.ts'
 import { Worker } from './worker.ts'
 import { World } from './world.ts'
 
@@ -35,7 +36,11 @@ class Scenario {
     const { checker, storage } = cluster
     world.spawn(new Worker(world, cluster).work())
     const requests: Promise<unknown>[] = []
-    for (; !world.isCalm; await world.pause(350)) requests.push(this.#request())
+    const orders = new OrderClient(world, cluster)
+    for (; !world.isCalm; await world.pause(350)) {
+      requests.push(this.#request())
+      if (cluster.upgradeMs === 0) requests.push(orders.request())
+    }
     await Promise.all(requests)
     // With little work left, no later eviction hides a timer or delivery that a restart has lost.
     // But a restart reads the rows again, which would hide a leader that never retries a lost row.
@@ -44,7 +49,9 @@ class Scenario {
       await world.pause(9000)
       cluster.restartFromSnapshot()
     }
-    await this.#reach('all work ends', ({ state }) => state.firings.size + state.stubs.size === 0)
+    this.goal = 'all orders end'
+    await orders.finish()
+    await this.#reach('all work ends', ({ state }) => state.openCount === 0)
     const isLeft = checker.facts.mails.values().some((status) => status === 'waiting')
     world.check(!isLeft && checker.facts.open.size === 0, 'no work vanishes', 'some has')
     for (const job of Object.values(jobs))
@@ -123,7 +130,9 @@ class Scenario {
 }
 
 function isClean({ state, eviction, dispatcher }: Scheduler): boolean {
-  const { stubs, sizeBytes, histories } = state
+  const { stubs, blocks, sizeBytes, deadBytes, histories } = state
+  if (blocks.byJob.size + blocks.outcomeBytes + blocks.endedBytes + deadBytes !== 0) return false
+  if (eviction.blocks.lines.byJob.size > 0) return false
   const sizes = [stubs.tables.size, stubs.inboxes.size, sizeBytes, histories?.sizeBytes ?? 0]
   return [...sizes, dispatcher.size, [...eviction.incidents()].length].every((size) => size === 0)
 }

@@ -34,8 +34,11 @@ export class Storage {
   append(bytes: Uint8Array): void {
     const record = decode(this.follower, bytes)
     this.#records.push(bytes)
-    this.follower.apply(record, 0)
-    for (const command of record.commands) this.#checker.onCommand(this.follower.state, command)
+    this.follower.apply({ ...record, commands: [] }, 0)
+    for (const command of record.commands) {
+      const [result] = this.follower.apply({ ...record, commands: [command] }, 0)
+      this.#checker.onCommand(this.follower.state, command, result!)
+    }
   }
 
   takeSnapshot(machine: Machine): void {

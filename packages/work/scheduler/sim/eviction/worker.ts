@@ -1,6 +1,6 @@
 /**
  * A worker that checks each history that it gets, adds an entry and waits again. Some workflows
- * start a child, signal a neighbour twice with one id, or continue as new.
+ * start a child, signal a neighbour twice with one id, or continue as new. Half of the orders fail.
  */
 import { hash53 } from '@settee/kit/internal'
 import { never } from '../../src/protocol/durable.ts'
@@ -9,7 +9,7 @@ import {
   type Effect,
   type WorkflowCheckpoint,
 } from '../../src/histories/protocol/history.ts'
-import type { Start } from '../../src/protocol/worker-api.ts'
+import type { Outcome, Start } from '../../src/protocol/worker-api.ts'
 import type { History } from './checker.ts'
 import type { Cluster } from './cluster.ts'
 import { entryOf, jobs, payloadOf, signalOf } from './contents.ts'
@@ -18,7 +18,7 @@ import type { World } from './world.ts'
 const handlers = Object.values(jobs).map((name) => ({
   name,
   concurrency: 4,
-  options: '{}',
+  options: name === jobs.order ? '{"maxAttempts":2,"backoff":{"minMs":2500}}' : '{}',
   payload: '',
 }))
 const profile = { app: 'bank', zone: '', labels: [], ageMs: 0, concurrency: 8, handlers }
@@ -52,6 +52,11 @@ export class Worker {
     const { checker } = this.#cluster
     const { key, payload, token } = start
     const stored = start.history ?? start.sagaHistory
+    if (start.job === jobs.order) {
+      const kind = this.#world.chance.pick(['succeeded', 'succeeded', 'failed', 'hopeless'] as const)
+      await this.#report(token, running, undefined, { kind, text: key })
+      return
+    }
     this.#world.check(payload === payloadOf(key), 'a payload is unchanged', key)
     if (stored === undefined) {
       await this.#report(token, running)
@@ -69,8 +74,8 @@ export class Worker {
   }
 
   /** Returns whether the outcome is durable. */
-  async #report(token: number, running: Set<number>, checkpoint?: WorkflowCheckpoint) {
-    const outcomes = [{ token, kind: 'succeeded', text: '', traceId: '', checkpoint } as const]
+  async #report(token: number, running: Set<number>, checkpoint?: WorkflowCheckpoint, outcome?: Pick<Outcome, 'kind' | 'text'>) {
+    const outcomes = [{ token, kind: 'succeeded', text: '', traceId: '', checkpoint, ...outcome } as const]
     let answer: { value: readonly number[] } | undefined
     running.add(token)
     while (answer === undefined) {

@@ -248,10 +248,9 @@ export class BlockEviction {
     for (const { job } of isForAll ? state.firings.values() : []) jobs.add(job)
     if (isForAll) this.#busyJobCount = Math.max(jobs.size, 1)
     const head = this.#sizeHead()
-    const mayPack = (firing: Firing): boolean =>
-      (isUrgent || crowded.has(firing.job) || firing.id <= this.#idle.id) && this.#packer.mayPack(firing)
+    const lastIdOf = (job: Job): number => (isUrgent || crowded.has(job) ? Infinity : this.#idle.id)
     const ordinary = [...jobs].filter(({ name }) => !parseJobName(name).isDurable)
-    return ordinary.flatMap((job) => this.#candidates.list(job, head, mayPack))
+    return ordinary.flatMap((job) => this.#candidates.list(job, head, lastIdOf(job), this.#packer.mayPack))
   }
 
   /** Waits until a job has enough outcomes for a block, unless they are many in all, or old. */

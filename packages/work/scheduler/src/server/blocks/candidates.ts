@@ -1,5 +1,5 @@
 /** Chooses the firings that move into blocks. */
-import type { BlockKind } from '../../core/blocks/block.ts'
+import { isLineKind, type BlockKind } from '../../core/blocks/block.ts'
 import { sizeOfOutcome } from '../../core/blocks/outcomes.ts'
 import { activatesInOrder } from '../../core/firings.ts'
 import type { Firing, Job } from '../../core/state.ts'
@@ -61,12 +61,17 @@ export class Candidates {
     this.#lines = lines
   }
 
-  /** Returns the job's open firings that are not needed soon. */
-  list(job: Job, head: Head, mayPack: (firing: Firing) => boolean): Group[] {
+  /**
+   * Returns the job's open firings that are not needed soon.
+   * @param lastId leaves the newer ones, except behind an older one in a line, which they would overtake.
+   */
+  list(job: Job, head: Head, lastId: number, mayPack: (firing: Firing) => boolean): Group[] {
     const byKind = Map.groupBy(job.backlog?.firings ?? [], this.#kindOf)
     const groups: Group[] = []
-    const add = (kind: BlockKind, line: string, firings: readonly Firing[]): void =>
-      void groups.push({ job, kind, line, firings: firings.filter(mayPack) })
+    const add = (kind: BlockKind, line: string, all: readonly Firing[]): void => {
+      const firings = all.filter((one) => (one.id <= lastId || isLineKind(kind)) && mayPack(one))
+      groups.push({ job, kind, line, firings })
+    }
     for (const kind of ['deferred', 'retrying'] as const) {
       const firings = byKind.get(kind) ?? []
       add(
@@ -86,6 +91,7 @@ export class Candidates {
       const inHead = firings.filter(({ id }) => id < end)
       const keptCount = Math.max(countFitting(inHead, { ...head, count }), minCount)
       const rest = firings.slice(Math.min(keptCount, inHead.length))
+      if ((rest[0]?.id ?? Infinity) > lastId) continue
       // A block never has both the end of the head and the tail, between which the others belong.
       for (const part of Map.groupBy(rest, ({ id }) => id < end).values())
         for (const [kind, ones] of Map.groupBy(part, this.#kindOf)) add(kind!, name, ones)

@@ -24,7 +24,7 @@ export class Line {
   packingFrom = Infinity
   /** Whether firings are being unpacked that get their runs only now. */
   isUnpackingLate = false
-  /** The firings up to this id have come from blocks, and belong to the head. */
+  /** The firings up to this id belong to the head, even if an older one is in a block. */
   loadedUpTo = 0
   /** A firing that got its run late, and which older runs would overtake until it has started. */
   lateFiring: Firing | undefined
@@ -74,21 +74,21 @@ export class Lines {
     return this.byJob.get(firing.job)?.has(own) ? own : this.sharedNameOf(firing)
   }
 
-  /** Returns the block to load next. One whose row is lost does not hold up the others. */
-  findFirstBlock(job: Job, name: string): Block | undefined {
+  /** Returns the blocks to load next. One whose row is lost does not hold up the others. */
+  listFirstBlocks(job: Job, name: string, limit: number): Block[] {
     const lines = this.#host.state.blocks.byJob.get(job)?.lines
-    const findFirst = (line: readonly Block[] = []) =>
-      line.find((block) => !this.#failures.blocks.has(block))
-    if (!activatesInOrder(job)) return findFirst(lines?.get(name))
-    const firsts = [...(lines?.values() ?? [])].flatMap((line) => findFirst(line) ?? [])
-    return firsts.sort((one, other) => one.firstId - other.firstId)[0]
+    const found: Block[] = []
+    for (const line of activatesInOrder(job) ? (lines?.values() ?? []) : [lines?.get(name) ?? []])
+      for (let i = 0, end = found.length + limit; i < line.length && found.length < end; i++)
+        if (!this.#failures.blocks.has(line[i]!)) found.push(line[i]!)
+    return found.length < 2 ? found : found.sort((one, other) => one.firstId - other.firstId).slice(0, limit)
   }
 
   /** Returns the id at which the head of the line ends. */
   findHeadEnd(job: Job, name: string): number {
     const line = this.byJob.get(job)?.get(name)
     if (line === undefined) return Infinity
-    const firstId = Math.min(this.findFirstBlock(job, name)?.firstId ?? Infinity, line.packingFrom)
+    const firstId = Math.min(this.listFirstBlocks(job, name, 1)[0]?.firstId ?? Infinity, line.packingFrom)
     if (activatesInOrder(job)) return firstId
     const isFenced = line.lateFiring !== undefined || line.isUnpackingLate
     const end = Math.max(isFenced ? 0 : firstId, line.loadedUpTo + 1)

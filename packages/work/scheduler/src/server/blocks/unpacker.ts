@@ -1,5 +1,5 @@
 /** Brings the firings of blocks back into memory, shortly before they are needed and as far as they fit. */
-import { isEndedKind, isTimedKind } from '../../core/blocks/block.ts'
+import { isEndedKind, isTimedKind, listIds } from '../../core/blocks/block.ts'
 import { activatesInOrder } from '../../core/firings.ts'
 import { hasRoomToUnpack } from '../../core/limits.ts'
 import type { Block, Firing, Job } from '../../core/state.ts'
@@ -25,6 +25,8 @@ export interface Load {
 
 /** The number of a job's due blocks that are loaded together. */
 const maxDueBlocks = 4
+/** The number of a line's blocks that are read together if their ids overlap. */
+const maxMergedBlocks = 8
 
 export class Unpacker {
   readonly #ports: UnpackerPorts
@@ -73,8 +75,10 @@ export class Unpacker {
     const firings = Array.from(picked, ({ bytes }) => bytes)
     const at = times.length === 0 ? 0 : Math.min(...times)
     const isLate = block.kind === 'queued' && !activatesInOrder(block.job)
-    if (line !== undefined) line.loadedUpTo = Math.max(line.loadedUpTo, lastId)
-    if (line !== undefined) line.isUnpackingLate = isLate
+    if (line !== undefined && isLate) {
+      line.loadedUpTo = Math.max(line.loadedUpTo, lastId)
+      line.isUnpackingLate = true
+    }
     try {
       countLoads(await host.writer.submit('unpack', { write: block.write, at, firings }))
     } finally {
@@ -94,14 +98,15 @@ export class Unpacker {
     const byLine = Map.groupBy(waiting, (firing) => lines.nameOf(firing))
     const loads: Load[] = []
     for (const [name, line] of lines.byJob.get(job)!) {
-      const block = lines.findFirstBlock(job, name)
+      const blocks = lines.listFirstBlocks(job, name, maxMergedBlocks + 1)
+      const [block] = blocks
       const end = lines.findHeadEnd(job, name)
       if (block === undefined) continue
       // It waits for older firings of another line, or for the late firing to start.
       if (block.firstId > end && (block.kind === 'ready' || !line.lateFiring)) continue
       const inHead = byLine.get(name)?.filter(({ id }) => id < end) ?? []
       const count = this.#countWanted(block, line, inHead, head, hasRoom)
-      if (count > 0) loads.push({ block, line, pick: (entries) => entries.slice(0, count) })
+      if (count > 0) loads.push(...planMerge(blocks, line, count))
     }
     return loads
   }
@@ -138,4 +143,19 @@ export class Unpacker {
     }
     return loads
   }
+}
+
+/**
+ * Takes the `count` lowest ids of the first blocks of a line. More blocks overlap than are read
+ * together only if firings with unrelated delays have piled up, whose order is then approximate.
+ */
+function planMerge(first: readonly Block[], line: Line, count: number): Load[] {
+  const blocks = first.slice(0, maxMergedBlocks)
+  const next = first[maxMergedBlocks]
+  const overlapping = blocks.filter(({ firstId }) => firstId <= blocks[0]!.lastId)
+  const ids = overlapping.flatMap(listIds).sort((one, other) => one - other)
+  const lastId = Math.min(ids[Math.min(count, ids.length) - 1]!, blocks[0]!.lastId)
+  if (next !== undefined && next.firstId < lastId) line.loadedUpTo = Math.max(line.loadedUpTo, lastId)
+  const pick = (entries: Entry[]) => entries.filter(({ id }) => id <= lastId)
+  return overlapping.filter(({ firstId }) => firstId <= lastId).map((block) => ({ block, line, pick }))
 }
