@@ -8,7 +8,7 @@ import { statuses, type Status } from '../statuses.ts'
 /** All firings of a block have the status of its newest one. */
 function statusOfBlock({ kind, job, at }: Block, now: number): Status {
   if (kind === 'deferred' || kind === 'dead' || kind === 'retrying') return kind
-  if (kind === 'revived') return 'waiting'
+  if (kind === 'revived' || kind === 'unreadable') return 'waiting'
   return !job.isPaused && now > at + lateMs ? 'late' : 'waiting'
 }
 
@@ -52,7 +52,7 @@ export async function readEvicted(
   const heads = await Promise.all(stubs.map((stub) => eviction.peekHead(stub)))
   const others = ids.filter((id) => !stubs.some((stub) => stub.id === id))
   const packed = await eviction.blocks.finder.findAll(job, others, true)
-  return [...heads.filter((one) => one !== undefined), ...packed]
+  return [...heads.filter((one) => one !== undefined), ...packed.firings]
 }
 
 /** Like {@link readEvicted}, for the first ones. */

@@ -71,7 +71,10 @@ export class JobFirings {
     return counts
   }
 
-  /** Returns the first firings with this status whose number is above `after`, by rising number. */
+  /**
+   * Returns the first firings with this status whose number is above `after`, by rising number. They
+   * may lack their results, and the page ends early once its payloads have 16 Mi characters.
+   */
   async list(job: Job, status: JobStatus, after: number, limit: number): Promise<Firing[]> {
     const { state, eviction } = this.#scheduler
     const { finder } = eviction.blocks
@@ -92,17 +95,16 @@ export class JobFirings {
     ]
       .sort((one, other) => one - other)
       .slice(0, limit)
-    const packed = await finder.findAll(
-      job,
-      ids.filter((id) => !inMemory.has(id)),
-    )
+    const packedIds = ids.filter((id) => !inMemory.has(id))
+    const packed = await finder.findAll(job, packedIds)
     const copies = await Promise.all(stubIds.map((id) => this.findByNumber(job, id)))
-    for (const one of [...packed, ...copies]) if (one !== undefined) inMemory.set(one.id, one)
+    for (const one of [...packed.firings, ...copies]) if (one) inMemory.set(one.id, one)
+    const end = packedIds[packed.count] ?? Infinity
     const page = ids
-      .flatMap((id) => inMemory.get(id) ?? [])
+      .flatMap((id) => (id < end && inMemory.get(id)) || [])
       .filter((one) => jobStatusOf(one) === status)
     // Some have changed while rows were read, and a short page would look like the last one.
-    if (page.length === ids.length || ids.length < limit) return page
+    if (page.length === ids.length || ids.length < limit || end < Infinity) return page
     return [...page, ...(await this.list(job, status, ids.at(-1)!, limit - page.length))]
   }
 

@@ -23,6 +23,8 @@ export const statusOfKind = {
   cancelled: 'cancelled',
   /** Open in the row, and cancelled since. */
   discarded: 'cancelled',
+  /** Waits for a worker with newer code. */
+  unreadable: 'waiting',
 } as const satisfies Record<string, JobStatus>
 
 export type BlockKind = keyof typeof statusOfKind
@@ -35,8 +37,9 @@ export interface BlockOf<Job> extends RowRef {
   /** The line in which its firings wait for a worker, or empty; see server/blocks/lines.ts. */
   line: string
   /**
-   * For a timed kind, when its first firing is due, which is a steady time for `retrying`. Otherwise
-   * when its last firing was due, died or ended.
+   * For a timed kind, when its first firing is due, which is a steady time for `retrying`. An
+   * `unreadable` one is due if a worker has joined after this steady time. Otherwise it is when its
+   * last firing was due, died or ended.
    */
   at: number
   /** Until this steady time, the kept ids have all its enqueue ids. */
@@ -59,7 +62,7 @@ export function isEndedKind(kind: BlockKind): boolean {
 }
 
 export function isTimedKind(kind: BlockKind): boolean {
-  return kind === 'deferred' || kind === 'retrying'
+  return kind === 'deferred' || kind === 'retrying' || kind === 'unreadable'
 }
 
 /** Whether such firings wait for a worker, in the order of their ids. */

@@ -5,6 +5,9 @@ import type { Block, Firing, Job, State } from '../../core/state.ts'
 import { isRowError } from '../eviction/failures.ts'
 import { toFiring, type BlockRows } from './block-rows.ts'
 
+/** In characters. It exceeds what one response can hold. */
+const maxPageLength = 2 ** 24
+
 /** The methods that read rows return copies, and throw SETTEE_JOB_BUSY if a row cannot be read. */
 export class BlockFinder {
   readonly #state: State
@@ -56,19 +59,23 @@ export class BlockFinder {
   }
 
   /**
-   * Like {@link findByNumber}, with one read for each block.
+   * Like {@link findByNumber}, with one read for each block, and without the results of copies. It
+   * ends early if the payloads are large, and returns how many of the ids it has looked up.
    * @param isOverview leaves out the payloads of copies, and the firings whose rows are lost.
    */
-  async findAll(job: Job, ids: readonly number[], isOverview = false): Promise<Firing[]> {
+  async findAll(job: Job, ids: readonly number[], isOverview = false): Promise<{ readonly firings: Firing[]; readonly count: number }> {
     const { firings, blocks } = this.#state
     const wanted = new Set(ids)
     const found = new Map<number, Firing | undefined>()
+    let [count, length] = [0, 0]
     for (const id of ids) {
+      if (length >= maxPageLength) break
       const isResident = firings.has(id) || blocks.outcomes.has(id)
       const block = isResident || found.has(id) ? undefined : this.findBlock(job, id)
       try {
         for (const entry of block ? await this.#rows.read(block) : []) {
           const copy = wanted.has(entry.id) && toFiring(block!, entry)
+          for (const run of copy ? copy.runs : []) run.result = ''
           if (copy) found.set(entry.id, Object.assign(copy, isOverview && { payload: '' }))
         }
       } catch (error) {
@@ -76,8 +83,10 @@ export class BlockFinder {
         for (const lost of listIds(block!)) found.set(lost, undefined)
       }
       if (!found.has(id)) found.set(id, await this.findByNumber(job, id))
+      length += isOverview ? 0 : (found.get(id)?.payload.length ?? 0)
+      count++
     }
-    return ids.flatMap((id) => found.get(id) ?? [])
+    return { firings: ids.slice(0, count).flatMap((id) => found.get(id) ?? []), count }
   }
 
   #search(job: Job, key: string, unkeptAtMs: number | undefined, searched: Set<Block>): Found {

@@ -29,7 +29,7 @@ export function blockKeyOf({ write }: Pick<RowRef, 'write'>): RowKey {
 }
 
 /** @param sizeBytes an estimate. */
-export function toEntries(firings: readonly Firing[], kind: BlockKind, sizeBytes: number): Entry[] {
+export function toEntries(firings: readonly Firing[], atOf: (firing: Firing) => number, sizeBytes: number): Entry[] {
   const writer = new ByteWriter(sizeBytes, sizeRange.max)
   const ends = firings.map((firing) => {
     firingFields.write(writer, firing)
@@ -39,7 +39,7 @@ export function toEntries(firings: readonly Firing[], kind: BlockKind, sizeBytes
   return firings.map((firing, i) => {
     const start = ends[i - 1] ?? 0
     const view = new Uint8Array(buffer, byteOffset + start, ends[i]! - start)
-    return { id: firing.id, at: timeOf(firing, kind), key: keyOf(firing), bytes: view }
+    return { id: firing.id, at: atOf(firing), key: keyOf(firing), bytes: view }
   })
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import * as v from 'valibot'
 import { createHandlers } from '../../admin/handlers.ts'
 import { JobMonitor } from '../../admin/monitor.ts'
 import type { Run } from '../../client/run.ts'
@@ -115,11 +116,29 @@ describe('waiting firings', () => {
     const limit = defineLimit('bank', { perKey: 1 })
     await work({ limit }, () => new Promise((done) => cluster.clock.after(200, () => done(0))))
     await fill(idsOf(500), () => ({ trace: traceOf('large') }))
+    await fill(idsOf(500, 'keyless'))
     const before = ran.length
     await fill(['urgent'], () => ({ trace: traceOf('large'), priority: 9 }))
     await fill(['small'], () => ({ trace: traceOf('small') }))
     await until(() => ran.includes('urgent') && ran.includes('small'))
-    assert.ok(ran.length < before + 12)
+    assert.ok(ran.length < before + 20)
+  })
+
+  it('that need newer code hold up no others, and run when it comes', async () => {
+    const { cluster, fill, until, count, residentCount } = await start()
+    const ran: unknown[] = []
+    const handler = ({ payload }: Run<unknown>): void => void ran.push(payload)
+    await fill(idsOf(400))
+    await fill(['old'], () => ({ payload: '1' }))
+    await cluster.addWorker('old', { mail: [{}, handler, v.number()] })
+    await until(() => ran.length === 1)
+    await cluster.pass(10_000)
+    const { lastToken } = cluster.scheduler.state.leases
+    await cluster.pass(5000)
+    assert.equal(cluster.scheduler.state.leases.lastToken, lastToken)
+    assert.deepEqual([count().waiting, residentCount() <= 50], [400, true])
+    await cluster.addWorker('new', { mail: [{}, handler] })
+    await until(() => ran.length === 401)
   })
 
   it('never touch the table if they start soon', async () => {
@@ -311,7 +330,7 @@ describe('dead firings', () => {
 describe('ended firings', () => {
   it('are found with their results until their time is over, and are then removed', async () => {
     const { cluster, work, fill, until, count, find, forgetIds, restart, job } = await start()
-    await work({ next: ['log'] }, (id) => `result of ${id}`)
+    await work({}, (id) => `result of ${id}`)
     await fill(idsOf(700))
     await until(() => count().succeeded === 700)
     await restart()
@@ -333,13 +352,12 @@ describe('ended firings', () => {
     await cluster.jump(72 * hourMs)
     await cluster.pass(3000)
     assert.deepEqual([await find('m699'), count()], [undefined, none])
-    const { byWrite, ended } = cluster.scheduler.state.blocks
-    assert.deepEqual([ended.size, cluster.table.rows.size], [0, byWrite.size])
+    assert.equal(cluster.table.rows.size, 0)
   })
 
   it('make room for newer ones beyond their budget', async () => {
     const { cluster, work, fill, until, find, ran } = await start({ maxEndedBytes: 2 ** 20 })
-    await work({ next: ['log'] }, () => 'x'.repeat(3000))
+    await work({}, () => 'x'.repeat(3000))
     await fill(idsOf(700))
     await until(() => ran.length === 700)
     await cluster.pass(1000)

@@ -13,6 +13,8 @@ export interface Group {
   readonly kind: BlockKind
   readonly line: string
   readonly firings: readonly Firing[]
+  /** Replaces the times of the firings. */
+  readonly at?: number | undefined
 }
 
 /** How much of a line stays in memory. */
@@ -22,10 +24,10 @@ export interface Head {
 }
 
 /** A limit key gets a line of its own with this many firings, unless the job has too many lines. */
-const minKeyCount = 8
+export const minKeyCount = 8
 const maxLines = 1000
-/** This many dead firings of a job stay in memory, for its incident and its pages. */
-const maxDeadHeadCount = 100
+/** This many dead or unreadable firings of a job stay in memory, for its incident and its pages. */
+const maxSampleCount = 100
 
 export function sizeOfFiring(firing: Firing): number {
   let size = sizeOfOutcome(firing) + firing.trace.length + firing.key.length + 100
@@ -41,11 +43,17 @@ export function sizeHead({ host, tuning }: EvictionPorts, lineCount: number): He
 }
 
 /** Whether the firing is due and needs only a worker or its turn. */
-export function isInLine({ phase, cause, runs }: Firing): boolean {
-  if (cause === 'person' || cause === 'time') return false
+export function isInLine(host: EvictionHost, firing: Firing): boolean {
+  const { phase, cause, runs } = firing
+  if (cause === 'person' || cause === 'time' || isUnreadable(host, firing)) return false
   return (
     phase === 'queued' || (phase === 'active' && runs.length === 1 && runs[0]!.phase === 'ready')
   )
+}
+
+function isUnreadable({ dispatcher }: EvictionHost, { runs }: Firing): boolean {
+  const { unreadableRuns } = dispatcher.stuckFirings
+  return unreadableRuns.size > 0 && runs.length === 1 && unreadableRuns.has(runs[0]!)
 }
 
 export function isServed({ roster }: EvictionHost, job: Job): boolean {
@@ -67,10 +75,11 @@ export class Candidates {
    */
   list(job: Job, head: Head, lastId: number, mayPack: (firing: Firing) => boolean): Group[] {
     const byKind = Map.groupBy(job.backlog?.firings ?? [], this.#kindOf)
+    const { host } = this.#ports
     const groups: Group[] = []
     const add = (kind: BlockKind, line: string, all: readonly Firing[]): void => {
       const firings = all.filter((one) => (one.id <= lastId || isLineKind(kind)) && mayPack(one))
-      groups.push({ job, kind, line, firings })
+      groups.push({ job, kind, line, firings, at: kind === 'unreadable' ? host.steadyMs : undefined })
     }
     for (const kind of ['deferred', 'retrying'] as const) {
       const firings = byKind.get(kind) ?? []
@@ -80,11 +89,13 @@ export class Candidates {
         firings.sort((one, other) => timeOf(one, kind) - timeOf(other, kind)),
       )
     }
-    const dead = byKind.get('dead')?.sort(byId) ?? []
-    const deadHead = { ...head, count: Math.min(head.count, maxDeadHeadCount) }
-    add('dead', '', dead.slice(Math.max(countFitting(dead, deadHead), 1)))
+    const sample = { ...head, count: Math.min(head.count, maxSampleCount) }
+    for (const kind of ['dead', 'unreadable'] as const) {
+      const firings = byKind.get(kind)?.sort(byId) ?? []
+      add(kind, '', firings.slice(Math.max(countFitting(firings, sample), 1)))
+    }
     const waiting = [...(byKind.get('queued') ?? []), ...(byKind.get('ready') ?? [])].sort(byId)
-    const minCount = Number(isServed(this.#ports.host, job))
+    const minCount = Number(isServed(host, job))
     for (const [name, firings] of this.#groupByLine(job, waiting)) {
       const end = this.#lines.findHeadEnd(job, name)
       const count = Math.max(head.count, this.#lines.byJob.get(job)?.get(name)?.headCount ?? 0)
@@ -107,9 +118,10 @@ export class Candidates {
       return firing.scheduledAt >= host.now + tuning.minWaitMs ? phase : undefined
     // The count of the active firings of such a job decides what else may start.
     if (stop !== '' || (phase === 'active' && activatesInOrder(job))) return undefined
-    if (job.policy.overlap === 'replace') return undefined
-    if (isInLine(firing)) return phase === 'queued' ? phase : 'ready'
-    const isPausing = runs.length === 1 && runs[0]!.phase === 'waiting' && cause !== 'time'
+    if (job.policy.overlap === 'replace' || cause === 'time') return undefined
+    if (isInLine(host, firing)) return phase === 'queued' ? phase : 'ready'
+    if (isUnreadable(host, firing)) return 'unreadable'
+    const isPausing = runs.length === 1 && runs[0]!.phase === 'waiting'
     return isPausing && runs[0]!.dueMs >= host.steadyMs + tuning.minWaitMs ? 'retrying' : undefined
   }
 

@@ -61,11 +61,12 @@ export class Lines {
   /** Returns the name that the line of the firing's limit key has or would have. */
   ownNameOf(firing: Firing): string {
     const { job, trace } = firing
-    const hasTurns = (job.version === 0 || job.policy.limit !== undefined) && !activatesInOrder(job)
     const shared = this.sharedNameOf(firing)
-    if (!hasTurns || !trace.includes(limitKeyHeader)) return shared
+    // A job that is not declared yet may get a limit.
+    const hasTurns = job.version === 0 ? trace.includes(limitKeyHeader) : job.policy.limit !== undefined
+    if (!hasTurns || activatesInOrder(job)) return shared
     if (!this.#ownNames.get(firing)?.startsWith(shared))
-      this.#ownNames.set(firing, shared + readLimitKey(trace))
+      this.#ownNames.set(firing, `${shared}#${readLimitKey(trace)}`)
     return this.#ownNames.get(firing)!
   }
 

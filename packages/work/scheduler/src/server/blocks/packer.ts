@@ -13,7 +13,7 @@ import { isRowError, type Failures } from '../eviction/failures.ts'
 import type { EvictionPorts } from '../eviction/ports.ts'
 import type { RowCollector } from '../eviction/row-collector.ts'
 import { encodeRow, pickWrite } from '../eviction/row-format.ts'
-import { blockKeyOf, blockRow, toEntries, type BlockRows, type Entry } from './block-rows.ts'
+import { blockKeyOf, blockRow, timeOf, toEntries, type BlockRows, type Entry } from './block-rows.ts'
 import { sizeOfFiring, type Group } from './candidates.ts'
 
 export interface PackerPorts extends EvictionPorts {
@@ -79,7 +79,7 @@ export class Packer {
       isEnded || (state.firings.get(one.id) === one && versionOf(one) === part.versions.get(one))
     const firings = part.firings.filter(isAsChosen).sort((one, other) => one.id - other.id)
     if (firings.length === 0) return undefined
-    const entries = toEntries(firings, kind, part.sizeBytes)
+    const entries = toEntries(firings, (one) => part.at ?? timeOf(one, kind), part.sizeBytes)
     if (!isEnded && entries[0]!.bytes.length > maxOpenEntryBytes)
       return void this.#heldUntilMs.set(firings[0]!, Infinity)
     const versions = isEnded ? [] : firings.map((one) => part.versions.get(one)!)

@@ -6,7 +6,7 @@ import type { Block, Firing, Job } from '../../core/state.ts'
 import { isRowError, type Failures } from '../eviction/failures.ts'
 import type { EvictionPorts } from '../eviction/ports.ts'
 import type { BlockRows, Entry } from './block-rows.ts'
-import { isInLine, isServed, sizeOfFiring, type Head } from './candidates.ts'
+import { isInLine, isServed, minKeyCount, sizeOfFiring, type Head } from './candidates.ts'
 import type { Line, Lines } from './lines.ts'
 
 export interface UnpackerPorts extends EvictionPorts {
@@ -29,6 +29,8 @@ const maxDueBlocks = 4
 const maxMergedBlocks = 8
 
 export class Unpacker {
+  /** When each worker's profile was first seen. */
+  readonly #joinedMs = new WeakMap<object, number>()
   readonly #ports: UnpackerPorts
 
   constructor(ports: UnpackerPorts) {
@@ -46,7 +48,7 @@ export class Unpacker {
       const [block] = own.filter(isReadable, true)
       return block ? [{ block, pick: (entries) => entries }] : []
     }
-    const loads = [...this.#planLines(job, head, hasRoom), ...(hasRoom ? this.#planDue(job) : [])]
+    const loads = [...this.#planLines(job, head, hasRoom), ...(hasRoom ? [...this.#planDue(job), ...this.#planUnreadable(job)] : [])]
     const dead = job.backlog.deadCount === 0 && own.others.get('dead')?.values().find(isReadable)
     return dead ? [...loads, { block: dead, pick: (entries) => entries.slice(0, 1) }] : loads
   }
@@ -94,7 +96,7 @@ export class Unpacker {
     const names = [...host.state.blocks.of(job).lines.keys()]
     if (names.length === 0) return []
     for (const name of activatesInOrder(job) ? [''] : names) lines.lineOf(job, name)
-    const waiting = job.backlog!.firings.values().filter(isInLine)
+    const waiting = job.backlog!.firings.values().filter((one) => isInLine(host, one))
     const byLine = Map.groupBy(waiting, (firing) => lines.nameOf(firing))
     const loads: Load[] = []
     for (const [name, line] of lines.byJob.get(job)!) {
@@ -104,11 +106,19 @@ export class Unpacker {
       if (block === undefined) continue
       // It waits for older firings of another line, or for the late firing to start.
       if (block.firstId > end && (block.kind === 'ready' || !line.lateFiring)) continue
-      const inHead = byLine.get(name)?.filter(({ id }) => id < end) ?? []
+      const inHead = this.#listHead(name, byLine.get(name) ?? [], end)
       const count = this.#countWanted(block, line, inHead, head, hasRoom)
       if (count > 0) loads.push(...planMerge(blocks, line, count))
     }
     return loads
+  }
+
+  /** A limit key counts only a few times in a shared line, so that a slow one cannot fill its head. */
+  #listHead(name: string, firings: readonly Firing[], end: number): Firing[] {
+    const inHead = firings.filter(({ id }) => id < end)
+    if (inHead[0]?.job.policy.limit === undefined) return inHead
+    const byKey = Map.groupBy(inHead, (firing) => this.#ports.lines.ownNameOf(firing))
+    return byKey.get(name) ?? [...byKey.values()].flatMap((ones) => ones.slice(0, minKeyCount))
   }
 
   /** A job that cannot run keeps one small firing in memory, which shows operators why it waits. */
@@ -142,6 +152,17 @@ export class Unpacker {
       for (const block of due.slice(0, maxDueBlocks)) loads.push({ block, pick })
     }
     return loads
+  }
+
+  /** Offers the firings that need newer code again whenever a worker has joined. */
+  #planUnreadable(job: Job): Load[] {
+    const { host, failures } = this.#ports
+    const blocks = host.state.blocks.of(job).others.get('unreadable')
+    if (blocks === undefined) return []
+    const workers = host.roster.workersOf(job)
+    const joinedMs = Math.max(...workers.map(({ profile }) => this.#joinedMs.getOrInsert(profile!, host.steadyMs)))
+    const due = blocks.values().filter((one) => one.at < joinedMs && !failures.blocks.has(one))
+    return Array.from(due.take(maxDueBlocks), (block) => ({ block, pick: (entries) => entries }))
   }
 }
 

@@ -41,7 +41,7 @@ export const defaultTuning: EvictionTuning = {
 
 export interface EvictionHost extends Pick<
   SchedulerCore,
-  'state' | 'roster' | 'writer' | 'limits' | 'log' | 'random' | 'now' | 'steadyMs'
+  'state' | 'roster' | 'dispatcher' | 'writer' | 'limits' | 'log' | 'random' | 'now' | 'steadyMs'
 > {
   readonly clock: Clock
   readonly hasFormatVersion: (version: number) => boolean
