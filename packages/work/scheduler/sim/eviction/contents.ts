@@ -1,7 +1,12 @@
 /** Every payload, entry and signal follows from its place, so any history can be checked. */
 import { hash53 } from '@settee/kit/internal'
 
-export const jobs = { workflow: 'workflow:w@1', saga: 'saga:s@1', mail: 'mail', order: 'order' } as const
+export const jobs = {
+  workflow: 'workflow:w@1',
+  saga: 'saga:s@1',
+  mail: 'mail',
+  order: 'order',
+} as const
 
 function pad(text: string): string {
   return text.padEnd([0, 30, 90, 400][hash53(text) % 4]!, 'é')

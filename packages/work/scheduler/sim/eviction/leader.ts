@@ -60,7 +60,14 @@ export class Leader {
       return { propose: this.#propose }
     }
     const hasFormatVersion = (version: number) => version < 6 || world.nowMs >= around.upgradeMs
-    const ctx = { clock, random: world.chance.random, log, meter: silentMeter, replicate, hasFormatVersion }
+    const ctx = {
+      clock,
+      random: world.chance.random,
+      log,
+      meter: silentMeter,
+      replicate,
+      hasFormatVersion,
+    }
     const openRows = () => this.#openRows()
     this.scheduler = new Scheduler({ ...ctx, openRows } as unknown as SchedulerContext, limits)
     this.scheduler.rowHolders.add(() => this.#unarchived)

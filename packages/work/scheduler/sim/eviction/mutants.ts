@@ -19,5 +19,9 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'keeps-orphans': ['server/eviction/row-collector', 'if (keys.length > 0) await this.#check(keys)', ''],
   'archive-holds-no-rows': ['server/eviction/eviction', 'yield* listHeld()', 'yield* []'],
   'never-heals': ['server/eviction/waker', '    void this.#retry()\n', '', { knownSeeds: [55] }],
+  'packs-despite-change': ['core/blocks/transitions', 'versionOf(firing) === versions[i]', 'true'],
+  'tail-overtakes-blocks': ['server/eviction/eviction', 'this.blocks.lines.admit(firing)', 'true'],
+  'collects-blocks-in-flight': ['server/eviction/row-collector', ' || this.writingBlocks.has(id)', ''],
+  'cancel-keeps-packed-keys': ['core/blocks/transitions', 'if (!state.firings.has(id)) releaseKey(state, job!, id)', ';'],
   'refill-skips-payload': ['core/eviction/transitions', 'firing!.payload = payload', ''],
 })

@@ -71,7 +71,11 @@ export class OrderClient {
     const { chance } = this.#world
     const kind = chance.pick(['cancel', 'retry'] as const)
     const isForAll = this.#world.strikes('cancellations', 0.3)
-    const content = { job: job.name, firing: isForAll ? 0 : order.id, isDeadOnly: chance.happens(0.3) }
+    const content = {
+      job: job.name,
+      firing: isForAll ? 0 : order.id,
+      isDeadOnly: chance.happens(0.3),
+    }
     const isWaitingOnly = isForAll && chance.happens(0.3)
     if (!isForAll) order.isInLine = false
     return this.#cluster.ask(async ({ writer, jobFirings }) => {
@@ -86,7 +90,8 @@ export class OrderClient {
     if (state.blocks.room === undefined || state.stubs.tables.has(job)) return
     const { deferred, waiting, ...others } = jobFirings.count(job)
     const counts = { open: 0, running: 0, dead: 0, succeeded: 0, cancelled: 0 }
-    for (const { status } of this.#orders.values()) counts[status === 'stopping' ? 'running' : status]++
+    for (const { status } of this.#orders.values())
+      counts[status === 'stopping' ? 'running' : status]++
     const given = { ...counts, ...others, open: deferred + waiting }
     const [one, other] = [JSON.stringify(given), JSON.stringify(counts)]
     this.#world.check(one === other, 'the counts of a job are true', `${one} for ${other}`)

@@ -74,11 +74,12 @@ export class OrderModel {
     if (order.status !== 'open') order.keying = undefined
   }
 
-  #change(kind: string, { firing = 0, isDeadOnly }: Content<'cancel'>, result: number): void {
+  #change(kind: string, content: Content<'cancel'>, result: number): void {
+    const firing = kind === 'cancelWaiting' ? 0 : content.firing
     // A command for one firing does nothing while that is in a block.
     if (firing !== 0 && result === 0) return
     const unended = kind === 'cancel' ? ['open', 'running', 'stopping', 'dead'] : ['open']
-    const statuses = kind === 'retry' || isDeadOnly ? ['dead'] : unended
+    const statuses = kind === 'retry' || content.isDeadOnly ? ['dead'] : unended
     const isMeant = ({ id, status }: Order) => (firing || id) === id && statuses.includes(status)
     const orders = this.#orders.values().filter(isMeant).toArray()
     this.#world.check(orders.length === result, 'a command counts its firings', kind)

@@ -53,7 +53,12 @@ export class Worker {
     const { key, payload, token } = start
     const stored = start.history ?? start.sagaHistory
     if (start.job === jobs.order) {
-      const kind = this.#world.chance.pick(['succeeded', 'succeeded', 'failed', 'hopeless'] as const)
+      const kind = this.#world.chance.pick([
+        'succeeded',
+        'succeeded',
+        'failed',
+        'hopeless',
+      ] as const)
       await this.#report(token, running, undefined, { kind, text: key })
       return
     }
@@ -74,8 +79,15 @@ export class Worker {
   }
 
   /** Returns whether the outcome is durable. */
-  async #report(token: number, running: Set<number>, checkpoint?: WorkflowCheckpoint, outcome?: Pick<Outcome, 'kind' | 'text'>) {
-    const outcomes = [{ token, kind: 'succeeded', text: '', traceId: '', checkpoint, ...outcome } as const]
+  async #report(
+    token: number,
+    running: Set<number>,
+    checkpoint?: WorkflowCheckpoint,
+    outcome?: Pick<Outcome, 'kind' | 'text'>,
+  ) {
+    const outcomes = [
+      { token, kind: 'succeeded', text: '', traceId: '', checkpoint, ...outcome } as const,
+    ]
     let answer: { value: readonly number[] } | undefined
     running.add(token)
     while (answer === undefined) {

@@ -28,6 +28,7 @@ interface StagedRefs {
 
 /** A copy that is not consumed in this time was left by a request that has failed. */
 const copyLifetimeMs = 600_000
+const needsFiring = new Set(['status', 'result', 'change'])
 const mustJoin: ShareAssignments = {
   assignments: { isUnknown: true, starts: [], stops: [] },
   suspects: [],
@@ -70,7 +71,7 @@ export class ClientRequests {
       if (name === 'joinShare') return this.#join(session, request as ShareJoin)
       const firing = firingOfRequest(name, request)
       if (firing === undefined) return this.#answer(session, name, request)
-      return this.#locator.locate(firing.job, firing.id, (partition) => {
+      const route = (partition: number): Promise<unknown> => {
         if (partition === index) return this.#answerWithStaged(session, name, request, firing.job)
         const forward = (as: string, content: unknown): Promise<unknown> =>
           this.#call(partition, 'client', {
@@ -82,7 +83,12 @@ export class ClientRequests {
         return name === 'start'
           ? startOrdinarily(request as EagerRequest, forward)
           : forward(name, request)
-      })
+      }
+      return this.#locator.locate(firing.job, firing.id, (partition) =>
+        partition === index && needsFiring.has(name)
+          ? this.#locator.findForgotten(firing.job, firing.id).then(route)
+          : route(partition),
+      )
     },
     leave: ({ id, worker }) => {
       const member = this.#scheduler.roster.members.get(worker)

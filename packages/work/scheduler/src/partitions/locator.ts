@@ -3,7 +3,8 @@
  * taking such ids and does not hold this one, so an id is never in two partitions.
  */
 import { messageOf } from '@settee/kit/internal'
-import { familyCallName } from '../core/call-ids.ts'
+import { callName, familyCallName } from '../core/call-ids.ts'
+import { roundExpiry } from '../core/kept-ids.ts'
 import { IdFilter, listFingerprints } from '../core/partitions/id-filter.ts'
 import { earlierOwnersOf, indexOf, ownerOf, sealedVersionOf } from '../core/partitions/layout.ts'
 import { isNews, listSettled, type Settled } from '../core/partitions/messages.ts'
@@ -18,9 +19,15 @@ import type { CallPartition, ServiceHandlers } from './services.ts'
 const filterLifetimeMs = 600_000
 const filterRetryMs = 1000
 const maxHops = 4
+const recalledIdMs = 600_000
+
+type Dependencies = Pick<
+  Scheduler,
+  'state' | 'clock' | 'writer' | 'jobFirings' | 'steadyMs' | 'hasFormatVersion'
+>
 
 export class Locator {
-  readonly #scheduler: Pick<Scheduler, 'state' | 'clock' | 'writer'>
+  readonly #scheduler: Dependencies
   readonly #call: CallPartition
   /** By earlier owner. */
   readonly #filters = new Map<number, { readonly filter: IdFilter; readonly atMs: number }>()
@@ -28,12 +35,12 @@ export class Locator {
   /** The last lookup in progress for each id, or for each gathered family. */
   readonly #lookups = new Map<string, Promise<unknown>>()
 
-  constructor(scheduler: Pick<Scheduler, 'state' | 'clock' | 'writer'>, call: CallPartition) {
+  constructor(scheduler: Dependencies, call: CallPartition) {
     this.#scheduler = scheduler
     this.#call = call
   }
 
-  readonly services: Pick<ServiceHandlers, 'locate' | 'holds' | 'listIds'> = {
+  readonly services: Pick<ServiceHandlers, 'locate' | 'holds' | 'recallId' | 'listIds'> = {
     locate: ({ job, id, hops }) =>
       this.locate(job, id, async (partition) =>
         partition === this.requireLayout().index
@@ -44,6 +51,15 @@ export class Locator {
       const partition = this.requireLayout(version)
       const isHeld = holdsId(this.#scheduler.state, job, id)
       return { isHeld, settled: !isHeld && isWorkflowJob(job) ? listSettled(partition) : [] }
+    },
+    recallId: async ({ job, id }) => {
+      const { writer, steadyMs } = this.#scheduler
+      if (!(await this.#hasFiring(job, id))) return false
+      const untilMs = roundExpiry(steadyMs, recalledIdMs)
+      await writer.submit('keepIds', {
+        ids: [{ name: callName(job, id), contentHash: 0, untilMs }],
+      })
+      return true
     },
     listIds: ({ owner, version }) => {
       const partition = this.requireLayout(version)
@@ -88,6 +104,27 @@ export class Locator {
       if (result.status === 'rejected') throw result.reason
       return use(result.value)
     })
+  }
+
+  /**
+   * Call this as the owner of an id, before a request that needs its firing. The firing of an ordinary
+   * job can outlast the memory of its id. Returns the earlier owner that has it, or else this partition.
+   */
+  async findForgotten(job: string, id: string): Promise<number> {
+    const { state, hasFormatVersion } = this.#scheduler
+    const { layout, index } = state.partition!
+    const isKnown = parseJobName(job).isDurable || holdsId(state, job, id) || !hasFormatVersion(6)
+    const earlier = isKnown ? [] : earlierOwnersOf(layout, job, familyCallName(job, id))
+    if (earlier.length === 0 || (await this.#hasFiring(job, id))) return index
+    for (const partition of earlier)
+      if (await this.#call(partition, 'recallId', { job, id })) return partition
+    return index
+  }
+
+  async #hasFiring(name: string, id: string): Promise<boolean> {
+    const { state, jobFirings } = this.#scheduler
+    const job = state.jobs.get(name)
+    return job !== undefined && (await jobFirings.find(job, id)) !== undefined
   }
 
   #find(job: string, id: string): number | Promise<number> {

@@ -188,3 +188,24 @@ it('a growth does not take over the journal of an earlier cluster', async () => 
   await cluster.grow(2)
   await assert.rejects(cluster.call(1, 'sync', { journalId: '' }), /an earlier cluster/)
 })
+
+it('a firing is found after a growth, although its id has been forgotten', async () => {
+  const cluster = new PartitionedCluster({ evictAfterMs: 1, maxEvicted: 100, rememberedCalls: 1 })
+  const id = findId('mail', [1, 2])
+  await cluster.grow(2)
+  await cluster.clusters[0]!.addWorker('ann', { mail: [{}, waitForever] })
+  await cluster.pass(250)
+  await cluster.ask('enqueue', { ...callOf(id, '1', 'mail'), delayMs: 3_600_000 })
+  const { scheduler, clock } = cluster.clusters[1]!
+  await cluster.ask('enqueue', callOf(findId('mail', [1], 'other'), '1', 'mail'))
+  clock.advance(720_000)
+  await scheduler.writer.durable()
+  await cluster.grow(3)
+  await cluster.pass(1000)
+  assert.equal(scheduler.state.recentCalls.find(`mail/${id}`), undefined)
+  assert.partialDeepStrictEqual(await cluster.ask('status', { job: 'mail', id }), {
+    status: 'deferred',
+  })
+  const change = { job: 'mail', requestId: '', change: { kind: 'cancel', id } }
+  assert.equal(await cluster.ask('change', change), 1)
+})

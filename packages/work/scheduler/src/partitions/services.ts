@@ -56,6 +56,8 @@ export interface Services {
     isHeld: boolean
     settled: Settled[]
   }
+  /** Returns whether the partition has a firing of an ordinary job, and then holds its id again. */
+  recallId(request: { job: string; id: string }): boolean
   /** Returns the base64 of the fingerprints of the ids in the slots of the partition `owner`. */
   listIds(request: { owner: number; version: number }): {
     version: number

@@ -250,7 +250,9 @@ export class BlockEviction {
     const head = this.#sizeHead()
     const lastIdOf = (job: Job): number => (isUrgent || crowded.has(job) ? Infinity : this.#idle.id)
     const ordinary = [...jobs].filter(({ name }) => !parseJobName(name).isDurable)
-    return ordinary.flatMap((job) => this.#candidates.list(job, head, lastIdOf(job), this.#packer.mayPack))
+    return ordinary.flatMap((job) =>
+      this.#candidates.list(job, head, lastIdOf(job), this.#packer.mayPack),
+    )
   }
 
   /** Waits until a job has enough outcomes for a block, unless they are many in all, or old. */

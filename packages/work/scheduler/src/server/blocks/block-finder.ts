@@ -63,7 +63,11 @@ export class BlockFinder {
    * ends early if the payloads are large, and returns how many of the ids it has looked up.
    * @param isOverview leaves out the payloads of copies, and the firings whose rows are lost.
    */
-  async findAll(job: Job, ids: readonly number[], isOverview = false): Promise<{ readonly firings: Firing[]; readonly count: number }> {
+  async findAll(
+    job: Job,
+    ids: readonly number[],
+    isOverview = false,
+  ): Promise<{ readonly firings: Firing[]; readonly count: number }> {
     const { firings, blocks } = this.#state
     const wanted = new Set(ids)
     const found = new Map<number, Firing | undefined>()
@@ -72,21 +76,32 @@ export class BlockFinder {
       if (length >= maxPageLength) break
       const isResident = firings.has(id) || blocks.outcomes.has(id)
       const block = isResident || found.has(id) ? undefined : this.findBlock(job, id)
-      try {
-        for (const entry of block ? await this.#rows.read(block) : []) {
-          const copy = wanted.has(entry.id) && toFiring(block!, entry)
-          for (const run of copy ? copy.runs : []) run.result = ''
-          if (copy) found.set(entry.id, Object.assign(copy, isOverview && { payload: '' }))
-        }
-      } catch (error) {
-        if (!isOverview || !isRowError(error)) throw error
-        for (const lost of listIds(block!)) found.set(lost, undefined)
-      }
+      if (block !== undefined) await this.#copyInto(found, block, wanted, isOverview)
       if (!found.has(id)) found.set(id, await this.findByNumber(job, id))
       length += isOverview ? 0 : (found.get(id)?.payload.length ?? 0)
       count++
     }
     return { firings: ids.slice(0, count).flatMap((id) => found.get(id) ?? []), count }
+  }
+
+  async #copyInto(
+    found: Map<number, Firing | undefined>,
+    block: Block,
+    wanted: ReadonlySet<number>,
+    isOverview: boolean,
+  ): Promise<void> {
+    try {
+      for (const entry of await this.#rows.read(block)) {
+        if (!wanted.has(entry.id)) continue
+        const copy = toFiring(block, entry)
+        for (const run of copy.runs) run.result = ''
+        if (isOverview) copy.payload = ''
+        found.set(entry.id, copy)
+      }
+    } catch (error) {
+      if (!isOverview || !isRowError(error)) throw error
+      for (const lost of listIds(block)) found.set(lost, undefined)
+    }
   }
 
   #search(job: Job, key: string, unkeptAtMs: number | undefined, searched: Set<Block>): Found {

@@ -29,7 +29,11 @@ export function blockKeyOf({ write }: Pick<RowRef, 'write'>): RowKey {
 }
 
 /** @param sizeBytes an estimate. */
-export function toEntries(firings: readonly Firing[], atOf: (firing: Firing) => number, sizeBytes: number): Entry[] {
+export function toEntries(
+  firings: readonly Firing[],
+  atOf: (firing: Firing) => number,
+  sizeBytes: number,
+): Entry[] {
   const writer = new ByteWriter(sizeBytes, sizeRange.max)
   const ends = firings.map((firing) => {
     firingFields.write(writer, firing)

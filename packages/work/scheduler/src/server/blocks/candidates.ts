@@ -79,7 +79,13 @@ export class Candidates {
     const groups: Group[] = []
     const add = (kind: BlockKind, line: string, all: readonly Firing[]): void => {
       const firings = all.filter((one) => (one.id <= lastId || isLineKind(kind)) && mayPack(one))
-      groups.push({ job, kind, line, firings, at: kind === 'unreadable' ? host.steadyMs : undefined })
+      groups.push({
+        job,
+        kind,
+        line,
+        firings,
+        at: kind === 'unreadable' ? host.steadyMs : undefined,
+      })
     }
     for (const kind of ['deferred', 'retrying'] as const) {
       const firings = byKind.get(kind) ?? []

@@ -63,7 +63,8 @@ export class Lines {
     const { job, trace } = firing
     const shared = this.sharedNameOf(firing)
     // A job that is not declared yet may get a limit.
-    const hasTurns = job.version === 0 ? trace.includes(limitKeyHeader) : job.policy.limit !== undefined
+    const hasTurns =
+      job.version === 0 ? trace.includes(limitKeyHeader) : job.policy.limit !== undefined
     if (!hasTurns || activatesInOrder(job)) return shared
     if (!this.#ownNames.get(firing)?.startsWith(shared))
       this.#ownNames.set(firing, `${shared}#${readLimitKey(trace)}`)
@@ -82,14 +83,19 @@ export class Lines {
     for (const line of activatesInOrder(job) ? (lines?.values() ?? []) : [lines?.get(name) ?? []])
       for (let i = 0, end = found.length + limit; i < line.length && found.length < end; i++)
         if (!this.#failures.blocks.has(line[i]!)) found.push(line[i]!)
-    return found.length < 2 ? found : found.sort((one, other) => one.firstId - other.firstId).slice(0, limit)
+    return found.length < 2
+      ? found
+      : found.sort((one, other) => one.firstId - other.firstId).slice(0, limit)
   }
 
   /** Returns the id at which the head of the line ends. */
   findHeadEnd(job: Job, name: string): number {
     const line = this.byJob.get(job)?.get(name)
     if (line === undefined) return Infinity
-    const firstId = Math.min(this.listFirstBlocks(job, name, 1)[0]?.firstId ?? Infinity, line.packingFrom)
+    const firstId = Math.min(
+      this.listFirstBlocks(job, name, 1)[0]?.firstId ?? Infinity,
+      line.packingFrom,
+    )
     if (activatesInOrder(job)) return firstId
     const isFenced = line.lateFiring !== undefined || line.isUnpackingLate
     const end = Math.max(isFenced ? 0 : firstId, line.loadedUpTo + 1)

@@ -13,7 +13,14 @@ import { isRowError, type Failures } from '../eviction/failures.ts'
 import type { EvictionPorts } from '../eviction/ports.ts'
 import type { RowCollector } from '../eviction/row-collector.ts'
 import { encodeRow, pickWrite } from '../eviction/row-format.ts'
-import { blockKeyOf, blockRow, timeOf, toEntries, type BlockRows, type Entry } from './block-rows.ts'
+import {
+  blockKeyOf,
+  blockRow,
+  timeOf,
+  toEntries,
+  type BlockRows,
+  type Entry,
+} from './block-rows.ts'
 import { sizeOfFiring, type Group } from './candidates.ts'
 
 export interface PackerPorts extends EvictionPorts {

@@ -48,7 +48,10 @@ export class Unpacker {
       const [block] = own.filter(isReadable, true)
       return block ? [{ block, pick: (entries) => entries }] : []
     }
-    const loads = [...this.#planLines(job, head, hasRoom), ...(hasRoom ? [...this.#planDue(job), ...this.#planUnreadable(job)] : [])]
+    const loads = [
+      ...this.#planLines(job, head, hasRoom),
+      ...(hasRoom ? [...this.#planDue(job), ...this.#planUnreadable(job)] : []),
+    ]
     const dead = job.backlog.deadCount === 0 && own.others.get('dead')?.values().find(isReadable)
     return dead ? [...loads, { block: dead, pick: (entries) => entries.slice(0, 1) }] : loads
   }
@@ -160,7 +163,9 @@ export class Unpacker {
     const blocks = host.state.blocks.of(job).others.get('unreadable')
     if (blocks === undefined) return []
     const workers = host.roster.workersOf(job)
-    const joinedMs = Math.max(...workers.map(({ profile }) => this.#joinedMs.getOrInsert(profile!, host.steadyMs)))
+    const joinedMs = Math.max(
+      ...workers.map(({ profile }) => this.#joinedMs.getOrInsert(profile!, host.steadyMs)),
+    )
     const due = blocks.values().filter((one) => one.at < joinedMs && !failures.blocks.has(one))
     return Array.from(due.take(maxDueBlocks), (block) => ({ block, pick: (entries) => entries }))
   }
@@ -176,7 +181,10 @@ function planMerge(first: readonly Block[], line: Line, count: number): Load[] {
   const overlapping = blocks.filter(({ firstId }) => firstId <= blocks[0]!.lastId)
   const ids = overlapping.flatMap(listIds).sort((one, other) => one - other)
   const lastId = Math.min(ids[Math.min(count, ids.length) - 1]!, blocks[0]!.lastId)
-  if (next !== undefined && next.firstId < lastId) line.loadedUpTo = Math.max(line.loadedUpTo, lastId)
+  if (next !== undefined && next.firstId < lastId)
+    line.loadedUpTo = Math.max(line.loadedUpTo, lastId)
   const pick = (entries: Entry[]) => entries.filter(({ id }) => id <= lastId)
-  return overlapping.filter(({ firstId }) => firstId <= lastId).map((block) => ({ block, line, pick }))
+  return overlapping
+    .filter(({ firstId }) => firstId <= lastId)
+    .map((block) => ({ block, line, pick }))
 }

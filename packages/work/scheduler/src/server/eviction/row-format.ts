@@ -48,7 +48,12 @@ export function pickWrite(random: Random): number {
 }
 
 /** @param sizeBytes an estimate for a large row. */
-export function encodeRow<Value>(field: Field<Value>, value: Value, write: number, sizeBytes = 0): EncodedRow {
+export function encodeRow<Value>(
+  field: Field<Value>,
+  value: Value,
+  write: number,
+  sizeBytes = 0,
+): EncodedRow {
   if (sizeBytes > maxReusedBytes) writer = new ByteWriter(sizeBytes, sizeRange.max)
   writer ??= new ByteWriter(undefined, sizeRange.max)
   writer.reset()
