@@ -10,6 +10,7 @@ const loadSimulation = loaderOf(import.meta.resolve('./simulate.ts'))
 testMutants(mutants, loadSimulation, { maxSeeds: seedCounts.long, canShow, skipsErrors: true })
 
 function canShow(name: string, seed: number): boolean {
-  const { faults, hasRemotingConsumers } = new World(seed)
+  const { faults, hasRemotingConsumers, hasRefunds } = new World(seed)
+  if (name.startsWith('final-failure-')) return hasRefunds
   return name.startsWith('remoting-') ? hasRemotingConsumers : faults.has('deployments')
 }

@@ -17,12 +17,9 @@ export function describeInterruption(
 ): OutcomeEntry {
   const { key, failsIfInterrupted } = begin!
   const outcome = { is: 'outcome', key, status: 'unknown', error, progress } as const
+  const isUncounted = isShutdown || progress !== undefined
   if (failsIfInterrupted !== true)
-    return {
-      ...outcome,
-      retryMs: 0,
-      ...((isShutdown || progress !== undefined) && { isUncounted: true }),
-    }
+    return { ...outcome, retryMs: 0, ...(isUncounted && { isUncounted }) }
   const cause = 'SETTEE_WORKFLOW_INTERRUPTED'
   const value = encodeError(workflowError(cause, `step "${key}" was interrupted: ${error}`))
   return { ...outcome, isHopeless: true, cause, value }
