@@ -13,7 +13,7 @@ const bulks: Workload = {
   itemsPerOperation: bulkSize,
   async start(setup) {
     const { operate } = await startJobs(setup)
-    // There is no bulk enqueue, but enqueues in the same turn are sent together.
+    // Release 0.4.0 has no bulk enqueue, but enqueues in the same turn are sent together.
     const enqueueBulk = (bulk: number): Promise<unknown>[] =>
       Array.from({ length: bulkSize }, (_, i) => operate(bulk * bulkSize + i))
     return { operate: (bulk) => Promise.all(enqueueBulk(bulk)) }

@@ -1,9 +1,10 @@
 /**
  * The scheduler in the whole control plane, with its journal on the disk and its worker in another
- * process. Traces are off, as the peers have none, unless a row says "traced".
+ * process. Traces are off, as the peers have none, except in `features` and where a row says "traced".
  *
  *     calls        jobs per CPU second, against BullMQ and pg-boss
  *     single       the same with one enqueue at a time, against BullMQ and bare Node
+ *     features     plain, unique, debounced, limited and awaited jobs with default settings, against BullMQ
  *     tracing      the CPU time of a job with and without traces
  *     backlog      waiting jobs and open sagas, at a usual size and at ten times that size,
  *                  and then one and ten million waiting jobs
@@ -18,6 +19,7 @@ import type { BenchOptions, Finding, Report, Row } from '@settee/bench'
 import { addRounds, inRounds } from '@settee/bench/rounds'
 import { measureBacklogs } from './scheduler/backlog.ts'
 import { measureCalls, measureSingleCalls } from './scheduler/calls.ts'
+import { measureFeatures } from './scheduler/features.ts'
 import {
   measureBurst,
   measureCron,
@@ -31,6 +33,7 @@ import { measureTracing } from './scheduler/tracing.ts'
 const cases: Record<string, (report: Report, options: BenchOptions) => Promise<void>> = {
   calls: measureCalls,
   single: measureSingleCalls,
+  features: measureFeatures,
   tracing: measureTracing,
   backlog: measureBacklogs,
   cron: measureCron,

@@ -58,14 +58,13 @@ export async function startSettee(
   const worker = await startWorker(stack, server, isTraced)
   const caller = await createApp({ name: 'caller' }).start({ argv: argvOf(server, isTraced) })
   stack.defer(() => caller.stop())
-  const { enqueue } = jobs(caller.context)
+  const { enqueue, enqueueMany } = jobs(caller.context)
   return {
     label,
     storePid: server.pid,
     worker,
     enqueue: (payload) => enqueue('call', payload),
-    // There is no bulk enqueue, but enqueues in the same turn are sent together.
-    enqueueAll: (all) => Promise.all(all.map((payload) => enqueue('call', payload))),
+    enqueueAll: (all) => enqueueMany('call', all.map((payload) => ({ payload }))),
     openCount: () => server.ask('openCount'),
   }
 }
