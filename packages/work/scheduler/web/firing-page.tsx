@@ -59,7 +59,7 @@ export function FiringPage({ fields }: PageProps): ReactNode {
 function Head({ firing }: FiringProps): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
-  const { job, id, status, why } = firing
+  const { job, id, status, why, heldKey } = firing
   const isIncident = status === 'dead' || why?.kind === 'rescheduled'
   const action = { request: { job, firing: id }, subject: `${job} #${id}` }
   const code = (text: string) => (text === '' ? null : <code className="job-text">{text}</code>)
@@ -96,7 +96,10 @@ function Head({ firing }: FiringProps): ReactNode {
           [t('delayMs'), format.duration(firing.delayMs)],
           [t('durationMs'), firing.startedAt && format.duration(firing.durationMs)],
           [t('key'), code(firing.key)],
+          [heldKey ? t(`heldKey.${heldKey.mode}`) : '', code(heldKey?.key ?? '')],
+          [t('failureOf'), code(firing.failureOf ?? '')],
           [t('payload'), code(firing.payload)],
+          [t('result'), code(firing.result ?? '')],
         ]}
       />
     </div>

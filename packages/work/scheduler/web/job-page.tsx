@@ -62,6 +62,7 @@ export function JobPage({ fields: { job = '', span, only } }: PageProps): ReactN
               fits={({ page }) => page.split('?')[0] === `/jobs/${encodeURIComponent(job)}`}
             />
             <MissingPartitions of={view} />
+            <Features view={view} />
             <div className="panel">
               <JobTimeline
                 items={[view]}
@@ -88,6 +89,26 @@ export function JobPage({ fields: { job = '', span, only } }: PageProps): ReactN
         )}
       </Found>
     </>
+  )
+}
+
+function Features({ view: { job, features } }: JobProps): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const { takesBatches, hasOnFailure, scheduleCount = 0, scheduleOf } = features ?? {}
+  if (!takesBatches && !hasOnFailure && scheduleCount === 0 && !scheduleOf) return null
+  return (
+    <p className="quiet job-text">
+      {takesBatches ? `${t('takesBatches')} ` : null}
+      {hasOnFailure ? `${t('hasOnFailure')} ` : null}
+      {scheduleCount > 0 ? (
+        <a href={linkTo('/jobs', { match: `schedule:${job}:` })}>
+          {t('schedules', { amount: scheduleCount })}
+        </a>
+      ) : null}
+      {scheduleOf ? (
+        <a href={linkTo(jobPattern, { job: scheduleOf.job })}>{t('scheduleOf', scheduleOf)}</a>
+      ) : null}
+    </p>
   )
 }
 

@@ -58,6 +58,9 @@ export function writeOptions({ timing, policy, payload }: Spec): Readonly<Record
     owner: _owner,
     hasHeaderKeys: _keys,
     limit: _limit,
+    batch: _batch,
+    hasOnFailure: _onFailure,
+    schedule: _schedule,
     ...options
   } = policy
   const entries = Object.entries({ ...timing, ...options, payload })

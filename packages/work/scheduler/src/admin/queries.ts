@@ -22,6 +22,7 @@ import { editsOf } from '../server/catalog.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { managerOf } from '../protocol/job-name.ts'
 import { listEvicted, listEvictedIds, readEvicted } from './evicted-firings.ts'
+import { describeContent, describeJobFeatures } from './features.ts'
 import { JobScan, usualDepth, type Row } from './job-scan.ts'
 import { formatListed } from './listed-firings.ts'
 import { readOptions, writeOptions } from './option-texts.ts'
@@ -114,6 +115,7 @@ export function jobQueries(
         version: job.version,
         isDeclared: job.declared !== '',
         ...describeManager(job),
+        ...describeJobFeatures(state, job),
         owed: timetable ? findDueTimes(job, timetable, views.now) : null,
         droppedByCatchUp: timetable ? splitDueTimes(job, timetable, views.now, true).dropped : null,
         keepsTimes: keepsTimes(job) || job.policy.catchUp === 'ask',
@@ -251,7 +253,7 @@ export function firingQueries(
         .map((run) => views.shard(run))
       return {
         ...views.firing(firing),
-        payload: firing.payload,
+        ...describeContent(firing),
         ...describeManager(firing.job),
         shardCount: firing.runs.length,
         shards,

@@ -103,7 +103,16 @@ export type ShardView = ShownBy<typeof ShardView>
  */
 export const FiringDetail = v.object({
   ...FiringView.entries,
+  /** This and `result` are cut after 32,768 characters. */
   payload: string,
+  /** One line for each shard. */
+  result: v.optional(string),
+  /** The key of a unique or debounced firing, while it holds it. */
+  heldKey: v.optional(
+    v.object({ key: string, mode: v.picklist(['waiting', 'unfinished', 'debounce']) }),
+  ),
+  /** Set if the firing calls `onFailure`: the id of the dead firing. */
+  failureOf: v.optional(string),
   managedBy: v.optional(v.picklist(['saga', 'workflow'])),
   shardCount: number,
   shards: v.array(ShardView),
@@ -170,6 +179,18 @@ export const JobDetail = v.object({
   now: number,
   version: number,
   isDeclared: boolean,
+  /**
+   * `scheduleCount` is the number of schedules that applications have created for this job.
+   * `scheduleOf` is set if this job stands for one of them.
+   */
+  features: v.optional(
+    v.object({
+      takesBatches: boolean,
+      hasOnFailure: boolean,
+      scheduleCount: number,
+      scheduleOf: v.nullable(v.object({ job: string, key: string })),
+    }),
+  ),
   /** Set for the job of a saga or workflow, whose firings are started and cancelled there. */
   managedBy: v.optional(v.picklist(['saga', 'workflow'])),
   /**

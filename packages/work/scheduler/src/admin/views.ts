@@ -1,7 +1,6 @@
 /**
  * Builds the API views of jobs and firings. All views of one instance use the same current time.
  */
-import { retryPolicyOf } from '../core/retry-policy.ts'
 import { oneLine } from '@settee/kit/internal'
 import type { FiringView, JobView, Mark, ShardView, Why } from '../api.ts'
 import { lateMs, maxMissedCount } from '../core/catch-up.ts'
@@ -10,6 +9,7 @@ import { endedFiringsOf, mayHaveDroppedEnded } from '../core/ended-lists.ts'
 import { hasSchedule, scheduleOptionNames } from '../core/options.ts'
 import { isDroppedTime, isHeldTime } from '../core/ended-lists.ts'
 import { countDead } from '../core/firings.ts'
+import { retryPolicyOf } from '../core/retry-policy.ts'
 import { isOpen, keyOf, type Firing, type Job, type ShardRun, type State } from '../core/state.ts'
 import type { Timing } from '../core/timing.ts'
 import { displayTimeOf } from '../server/missed-times.ts'
@@ -65,7 +65,8 @@ export class Views {
       isPaused: job.isPaused,
       isEdited: job.edits !== '',
       nextAt: dueAt === Infinity ? null : dueAt,
-      workerCount: this.#scheduler.roster.workersOf(job).length,
+      workerCount: this.#scheduler.roster.workersOf(findEnqueuedJob(this.#state, job) ?? job)
+        .length,
       openCount: this.#scheduler.openWork.count(job),
       deadCount: countDead(this.#state, job),
       last: ended.length === 0 ? null : this.#buildMark(ended.at(-1)!),
@@ -267,6 +268,11 @@ export class Views {
       reason: stripLog(reason),
     })
   }
+}
+
+/** Returns the job that an application's schedule enqueues. */
+function findEnqueuedJob({ jobs }: State, { policy }: Job): Job | undefined {
+  return policy.schedule && jobs.get(policy.next[0]!)
 }
 
 /**

@@ -58,6 +58,7 @@ export function renderJob(view: JobDetail): string {
       firings: `${view.openCount} open, ${view.deadCount} of them dead`,
       missed: view.owed && formatTimes(view.owed),
       workers: view.workerCount,
+      ...describeFeatures(view),
     }),
     renderTable(
       options.filter(({ isDefault, inCode }) => !isDefault || inCode !== null),
@@ -70,6 +71,18 @@ export function renderJob(view: JobDetail): string {
     ),
     view.times.length > 0 && renderTimes(view),
   )
+}
+
+function describeFeatures({ job, features }: JobDetail): Record<string, string | null> {
+  if (features === undefined) return {}
+  const { takesBatches, hasOnFailure, scheduleCount, scheduleOf } = features
+  const traits = [takesBatches && 'takes batches', hasOnFailure && 'has onFailure'].filter(Boolean)
+  return {
+    handler: traits.join(', ') || null,
+    schedules:
+      scheduleCount > 0 ? `${scheduleCount}; see settee job list --match schedule:${job}:` : null,
+    enqueues: scheduleOf && `${scheduleOf.job}, for the key ${quoteName(scheduleOf.key)}`,
+  }
 }
 
 export function renderEdited(
@@ -109,10 +122,11 @@ export function renderFirings(firings: readonly FiringView[]): string {
 }
 
 export function renderFiring(firing: FiringDetail): string {
-  const { key, payload, shards, shardCount } = firing
+  const { key, payload, result, heldKey, failureOf, shards, shardCount } = firing
+  const held = heldKey && `${quoteName(heldKey.key)} (${heldKey.mode})`
   return paragraphs(
     renderFirings([firing]),
-    renderFields({ key, payload }),
+    renderFields({ id: key, key: held, 'onFailure for': failureOf, payload, result }),
     ...shards.map(renderShard),
     shardCount > shards.length &&
       `${several(shardCount - shards.length, 'more shard')} not shown; none is in a worse state.`,
