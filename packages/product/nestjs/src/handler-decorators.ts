@@ -69,19 +69,12 @@ export function Consume<Body>(
   },
 ): TypedMethodDecorator<Handler<Body>> {
   checkDefinition('@Consume()', 'topic()', topic)
-  const { onFailure: given, ...rest } = options ?? {}
-  return decorateMethod(
-    '@Consume',
-    (handle, _name, call) => {
-      const onFailure = typeof given === 'string' ? call.bind(undefined, given) : given
-      return consume(topic, handle, { ...rest, ...(onFailure && { onFailure }) })
-    },
-    typeof given === 'string' ? [given] : [],
-  )
+  return decorateHandler('@Consume', options, (handle, resolved) => consume(topic, handle, resolved))
 }
 
 /**
- * Declares a job and calls the method for each run, as `schedule` does.
+ * Declares a job and calls the method for each run or batch, as `schedule` does. `onFailure` may be
+ * the name of another method of the class.
  *
  * ```ts
  * @Job('settle', { cron: '0 2 * * *' })
@@ -94,11 +87,11 @@ export function Job<
   Batch extends BatchOptions | undefined = undefined,
 >(
   jobOrName: JobDefinition<Payload, Result> | string,
-  options?: DeclaredOptions<Payload, Batch>,
+  options?: DeclaredOptions<Payload, Batch, string>,
 ): TypedMethodDecorator<HandlerFor<Payload, Result, Batch>> {
   if (typeof jobOrName !== 'string') checkDefinition('@Job()', 'job() or a name', jobOrName)
-  return decorateMethod('@Job', (handle) =>
-    schedule<unknown>(jobOrName, (options ?? {}) as object, handle),
+  return decorateHandler('@Job', options, (handle, resolved) =>
+    schedule<unknown>(jobOrName, resolved, handle),
   )
 }
 
@@ -111,6 +104,26 @@ export function ReadinessCheck(
 ): TypedMethodDecorator<(signal: AbortSignal) => unknown> {
   return decorateMethod('@ReadinessCheck', (handle, name) =>
     readinessCheck({ name, ...options, check: (_ctx, signal) => handle(signal) }),
+  )
+}
+
+/** Replaces the name of a method in `onFailure` with a function that calls it. */
+function decorateHandler(
+  decorator: string,
+  options: { readonly onFailure?: unknown } | undefined,
+  createModule: (
+    handle: (...args: unknown[]) => unknown,
+    options: object,
+  ) => ReturnType<HandlerDeclaration['createModule']>,
+): TypedMethodDecorator<unknown> {
+  const key = options?.onFailure
+  if (typeof key !== 'string')
+    return decorateMethod(decorator, (handle) => createModule(handle, options ?? {}))
+  return decorateMethod(
+    decorator,
+    (handle, _name, call) =>
+      createModule(handle, { ...options, onFailure: call.bind(undefined, key) }),
+    [key],
   )
 }
 
