@@ -12,7 +12,10 @@ if (argv[0]!.startsWith('redis:')) {
   const options = { connection: { url: argv[0]!, enableAutoPipelining: true }, concurrency: 256 }
   const workers = [
     new Worker('plain', async () => {}, options),
-    new Worker('limited', async () => {}, { ...options, limiter: { max: perSecond, duration: 1000 } }),
+    new Worker('limited', async () => {}, {
+      ...options,
+      limiter: { max: perSecond, duration: 1000 },
+    }),
     new Worker('awaited', async () => result, options),
   ]
   await Promise.all(workers.map((one) => one.waitUntilReady()))

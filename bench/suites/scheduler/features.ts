@@ -92,7 +92,8 @@ async function startSettee(stack: AsyncDisposableStack): Promise<FeatureSystem> 
     openCount: () => server.ask('openCount'),
     operations: {
       plain: (payload) => enqueue('plain', payload),
-      unique: (payload, number) => enqueue('plain', payload, { key: `u${number}`, unique: 'unfinished' }),
+      unique: (payload, number) =>
+        enqueue('plain', payload, { key: `u${number}`, unique: 'unfinished' }),
       debounced: (payload, number) => enqueue('plain', payload, { key: burstOf(number), debounce }),
       limited: (payload) => enqueue('limited', payload),
       awaited: async (payload) => result('awaited', (await enqueue('awaited', payload)).id),
@@ -107,10 +108,19 @@ async function startBullMq(stack: AsyncDisposableStack): Promise<FeatureSystem> 
     one.disconnect(),
   )
   const open = (name: string, removeOnComplete: boolean | number): Queue =>
-    stack.adopt(new Queue(name, { connection, defaultJobOptions: { removeOnComplete } }), (one) => one.close())
+    stack.adopt(new Queue(name, { connection, defaultJobOptions: { removeOnComplete } }), (one) =>
+      one.close(),
+    )
   // A job that is removed at once could be gone before its caller waits for it.
-  const [plain, limited, awaited] = [open('plain', true), open('limited', true), open('awaited', 1000)]
-  const events = stack.adopt(new QueueEvents('awaited', { connection: { url: redis.url } }), (one) => one.close())
+  const [plain, limited, awaited] = [
+    open('plain', true),
+    open('limited', true),
+    open('awaited', 1000),
+  ]
+  const events = stack.adopt(
+    new QueueEvents('awaited', { connection: { url: redis.url } }),
+    (one) => one.close(),
+  )
   await events.waitUntilReady()
   for (const emitter of [events, awaited]) emitter.setMaxListeners(0)
   const replace = { ttl: debounceMs, extend: true, replace: true }
@@ -127,7 +137,10 @@ async function startBullMq(stack: AsyncDisposableStack): Promise<FeatureSystem> 
       plain: (data) => plain.add('job', data),
       unique: (data, number) => plain.add('job', data, { deduplication: { id: `u${number}` } }),
       debounced: (data, number) =>
-        plain.add('job', data, { delay: debounceMs, deduplication: { id: burstOf(number), ...replace } }),
+        plain.add('job', data, {
+          delay: debounceMs,
+          deduplication: { id: burstOf(number), ...replace },
+        }),
       limited: (data) => limited.add('job', data),
       awaited: async (data) => (await awaited.add('job', data)).waitUntilFinished(events),
     },

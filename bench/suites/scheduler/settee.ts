@@ -64,7 +64,11 @@ export async function startSettee(
     storePid: server.pid,
     worker,
     enqueue: (payload) => enqueue('call', payload),
-    enqueueAll: (all) => enqueueMany('call', all.map((payload) => ({ payload }))),
+    enqueueAll: (all) =>
+      enqueueMany(
+        'call',
+        all.map((payload) => ({ payload })),
+      ),
     openCount: () => server.ask('openCount'),
   }
 }

@@ -69,7 +69,9 @@ export function Consume<Body>(
   },
 ): TypedMethodDecorator<Handler<Body>> {
   checkDefinition('@Consume()', 'topic()', topic)
-  return decorateHandler('@Consume', options, (handle, resolved) => consume(topic, handle, resolved))
+  return decorateHandler('@Consume', options, (handle, resolved) =>
+    consume(topic, handle, resolved),
+  )
 }
 
 /**

@@ -3,7 +3,7 @@ import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
-  'apply-ignores-ownership': ['scheduler/src/core/apply', '  if (!mayCreate(state, job, key)) return 0\n', '', { knownSeeds: [12] }],
+  'apply-ignores-ownership': ['scheduler/src/core/apply', 'mayCreate(state, content.job, content.key) ?', 'true ?', { knownSeeds: [12] }],
   'owner-asks-nobody': ['scheduler/src/partitions/locator', 'return candidates.length === 0 ? index', 'return true ? index'],
   'asks-only-latest-owner': ['scheduler/src/core/partitions/layout', '  return owners\n', '  return owners.slice(0, 1)\n'],
   'answers-before-layout': ['scheduler/src/partitions/locator', 'partition.layout.version >= version', 'partition.layout.version >= 1', { knownSeeds: [20] }],
@@ -21,7 +21,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'turn-ignores-running': ['scheduler/src/core/partitions/revise', 'one.isCurrent && one.runningCount === 0', 'one.isCurrent'],
   'turn-trusts-old-reports': ['scheduler/src/core/partitions/revise', 'one.isCurrent && one.runningCount === 0', 'one.runningCount === 0'],
   'token-names-no-partition': ['scheduler/src/core/dispatcher', ' + (partition?.index ?? 0)', ''],
-  'worker-takes-all': ['scheduler/src/client/partitions/worker-slots', 'return this.running.size < this.#concurrency && count < limit', 'return true'],
+  'worker-takes-all': ['scheduler/src/client/partitions/worker-slots', '    if (count >= concurrency) return false\n', '    return true\n'],
   'late-join-stays': ['scheduler/src/partitions/client-requests', 'this.#joinIds.get(member.profile) !== joinId', 'false', { knownSeeds: [52] }],
   'main-node-gets-extra': ['cluster/src/core/balance', 'Math.floor(holders.length / leadingCount) - 1', 'Math.ceil(holders.length / leadingCount) - 1'],
 })

@@ -70,7 +70,8 @@ export function decodePayload(text: string): unknown {
 
 /** The first two patterns are ten times as fast as the third, because they skip most characters. */
 function mayHaveRoundedNumber(text: string): boolean {
-  if (text.startsWith('~') || !(sixteenDigits.test(text) || /[\d.][eE][+-]?\d\d\d/.test(text))) return false
+  if (text.startsWith('~') || !(sixteenDigits.test(text) || /[\d.][eE][+-]?\d\d\d/.test(text)))
+    return false
   return /(?:^|[:,[\s-])(?:[\d.]{16}|[\d.]+e[+-]?\d{3})/i.test(text)
 }
 

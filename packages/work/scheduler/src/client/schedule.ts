@@ -59,8 +59,14 @@ type PayloadRule<Payload> = undefined extends Payload
     | Partial<Record<'cron' | 'fixedRateMs' | 'fixedDelayMs' | 'at', never>>
 
 /** With the option `batch`, the handler takes an array of runs. */
-export type DeclaredOptions<Payload, Batch, Name = never> = Omit<ScheduleOptions<Payload>, 'onFailure'> &
-  NoInfer<PayloadRule<Payload>> & { readonly batch?: Batch; readonly onFailure?: ScheduleOptions<NoInfer<Payload>>['onFailure'] | Name }
+export type DeclaredOptions<Payload, Batch, Name = never> = Omit<
+  ScheduleOptions<Payload>,
+  'onFailure'
+> &
+  NoInfer<PayloadRule<Payload>> & {
+    readonly batch?: Batch
+    readonly onFailure?: ScheduleOptions<NoInfer<Payload>>['onFailure'] | Name
+  }
 export type HandlerFor<Payload, Result, Batch> = [Batch] extends [undefined]
   ? Handler<Payload, NoInfer<Result>>
   : BatchHandler<Payload, NoInfer<Result>>
