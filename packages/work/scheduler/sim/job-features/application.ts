@@ -59,9 +59,9 @@ export class Application {
       })
       const offer = { name, concurrency: isBatched ? 6 : 2, options, payload: '' }
       worker.add(offer, this.#define(name), (run) => {
-        if (HandledRun.attemptOf(run).start.details!.failureReason !== undefined)
-          return void (this.client.isAlive && effects.failures.add(run.id))
-        return isBatched ? batches.add(run) : this.#handle(run)
+        if (HandledRun.attemptOf(run).start.details!.failureReason === undefined)
+          return isBatched ? batches.add(run) : this.#handle(run)
+        return this.client.isAlive && effects.failures.add(run.id).size
       })
     }
     world.spawn(worker.start())

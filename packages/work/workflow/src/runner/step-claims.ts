@@ -76,7 +76,9 @@ export class StepClaims {
   #startGranted(): LimitedStep[] {
     const { steps, running, isMismatched } = this.#instance
     const { maxRunningSteps } = this.#options.limits
-    for (const step of this.#running.keys()) if (!running.has(step)) this.#running.delete(step)
+    // A step that a stop has aborted may still be running, so these permits end with the attempt.
+    if (!this.#options.isDraining())
+      for (const step of this.#running.keys()) if (!running.has(step)) this.#running.delete(step)
     if (isMismatched) return []
     const waiting = steps.listLimited(maxRunningSteps - running.size)
     this.#hasWithheld = waiting.length > 0 && this.#options.isDraining()
