@@ -48,6 +48,8 @@ export class BlockEviction {
   #searched = { count: 0, sizeBytes: 0 }
   /** The number of jobs that had firings in memory at that search. */
   #busyJobCount = 1
+  /** Whether an ordinary job has had a firing. */
+  #isNeeded = false
   #isRoomPending = false
   #isExpiring = false
 
@@ -76,8 +78,7 @@ export class BlockEviction {
   sweep(): void {
     const { host, failures } = this.#ports
     const { state, steadyMs } = host
-    if (state.blocks.room !== undefined || state.firings.values().some(({ history }) => !history))
-      this.#updateRoom()
+    if (state.blocks.room !== undefined || this.#isNeeded) this.#updateRoom()
     if (state.blocks.room === undefined) return
     for (const job of state.blocks.openCount > 0 ? state.blocks.byJob.keys() : [])
       if (job.backlog?.evictedCount) this.#wanting.add(job)
@@ -112,8 +113,9 @@ export class BlockEviction {
     return this.isPacking && !parseJobName(job).isDurable && hasRoomInTable(state, limits)
   }
 
-  /** Call this when a firing has died or ended. */
-  noteEnd(): void {
+  /** Like `Eviction.note`, for an ordinary job. */
+  noteFiring(): void {
+    this.#isNeeded = true
     const { outcomes, outcomeBytes } = this.#ports.host.state.blocks
     const isDue = outcomes.size % maxBlockCount === 0 || outcomeBytes > 4 * maxBlockBytes
     if ((isDue && outcomes.size > 0) || this.#hasGrown()) this.#packing.run()
@@ -145,9 +147,9 @@ export class BlockEviction {
   /** Like `Eviction.recallById`. */
   recall(job: Job, id: number, holdMs: number): Promise<void> | undefined {
     const firing = this.#ports.host.state.firings.get(id)
-    const block = firing ? undefined : this.finder.findBlock(job, id)
+    const block = firing ? undefined : this.finder.findBlock(job, id, true)
     const step =
-      block && !isEndedKind(block.kind)
+      block
         ? this.#unpacker.unpack({ block, pick: (all) => all.filter((one) => one.id === id) })
         : firing && this.#packer.hold(firing, holdMs)
     return step?.then(() => this.recall(job, id, holdMs))

@@ -18,9 +18,9 @@ export class BlockFinder {
     this.#rows = rows
   }
 
-  findBlock(job: Job, id: number): Block | undefined {
+  findBlock(job: Job, id: number, isOpenOnly = false): Block | undefined {
     const own = this.#state.blocks.byJob.get(job)
-    return own?.filter((block) => hasId(block, id))[0]
+    return own?.filter((block) => hasId(block, id), isOpenOnly)[0]
   }
 
   /** Returns an open firing or a kept outcome of an ordinary job, from memory or from a block. */

@@ -104,6 +104,7 @@ describe('waiting firings', () => {
       if (isDeclared) await cluster.scheduler.catalog.resume('mail', false)
       else await work(options)
       await fill(ids.slice(600))
+      assert.ok(residentCount() <= 80, `${residentCount()} are in memory`)
       await until(() => count().succeeded === ids.length)
       assert.deepEqual(ran, ids)
       assert.equal(cluster.scheduler.eviction.blocks.lines.byJob.size, 0)

@@ -106,7 +106,7 @@ export class Unpacker {
       const blocks = lines.listFirstBlocks(job, name, maxMergedBlocks + 1)
       const [block] = blocks
       const end = lines.findHeadEnd(job, name)
-      if (block === undefined) continue
+      if (block === undefined || (activatesInOrder(job) && name !== '')) continue
       // It waits for older firings of another line, or for the late firing to start.
       if (block.firstId > end && (block.kind === 'ready' || !line.lateFiring)) continue
       const inHead = this.#listHead(name, byLine.get(name) ?? [], end)
@@ -131,13 +131,16 @@ export class Unpacker {
     // A line that moves quickly gets more than its share.
     line.headCount = Math.max(head.count, Math.min(4 * line.startCount, tuning.maxWokenCount))
     line.startCount = 0
-    const isEmpty = inHead.length === 0
-    if (!isServed(host, block.job))
-      return Number(isEmpty && hasRoom && block.sizeBytes < block.count * head.sizeBytes)
     const sizeBytes = inHead.reduce((sum, firing) => sum + sizeOfFiring(firing), 0)
+    const fittingCount = Math.floor(((head.sizeBytes - sizeBytes) * block.count) / block.sizeBytes)
+    const count = Math.min(line.headCount - inHead.length, fittingCount)
+    if (!isServed(host, block.job)) return Number(inHead.length === 0 && hasRoom && count > 0)
     const isLow = 2 * inHead.length <= line.headCount && 2 * sizeBytes <= head.sizeBytes
-    const isStarved = isEmpty && state.sizeBytes - state.deadBytes < limits.maxOpenBytes
-    return (isLow && hasRoom) || isStarved ? line.headCount - inHead.length : 0
+    if (hasRoom && isLow && count > 0) return count
+    // Other lines may have taken the room, and must not stop this one.
+    const { firings, deadCount } = block.job.backlog!
+    const fits = 5 * (firings.size - deadCount) < limits.maxOpen && state.sizeBytes - state.deadBytes < limits.maxOpenBytes
+    return inHead.length === 0 && fits ? Math.max(count, 1) : 0
   }
 
   /** A due block gives up what is due within some seconds, so that it is not read for each firing. */

@@ -120,7 +120,7 @@ export class Eviction {
   /** Call this when a firing was deferred or woken, has died or has ended. */
   note(firing: Firing): void {
     if (this.#hasStore) this.#evictor.note(firing)
-    if (firing.history === undefined) return this.blocks.noteEnd()
+    if (firing.history === undefined) return this.blocks.noteFiring()
     if (firing.history.rows === undefined || this.#host.state.firings.has(firing.id)) return
     this.#failures.rows.delete(firing.id)
     this.#collector.noteEnded(firing)
@@ -243,7 +243,7 @@ export class Eviction {
   /** Cancels an open firing if a row of it is missing or damaged. Returns how many have shared that row. */
   async giveUp(job: Job, id: number): Promise<number> {
     const { state, writer } = this.#host
-    const block = this.blocks.finder.findBlock(job, id)
+    const block = this.blocks.finder.findBlock(job, id, true)
     if (block !== undefined) return this.blocks.giveUp(block)
     try {
       await this.recallById(job, id)
