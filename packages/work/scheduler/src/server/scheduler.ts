@@ -334,7 +334,7 @@ export class Scheduler {
       if (job === undefined) this.catalog.checkJobLimit(name)
       const shortage =
         job === undefined ? totalShortageOf(state, limits) : shortageOf(state, limits, job)
-      if (!this.keyedEnqueues.wouldJoin(call)) this.eviction.blocks.admit(name, shortage)
+      if (!this.keyedEnqueues.wouldJoin(call)) this.eviction.blocks.admit(name, cause, shortage)
       const idShortage = findIdShortage(state, limits, this.steadyMs)
       if (idShortage !== '') throw jobError('SETTEE_JOB_FULL', idShortage)
       const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)

@@ -96,12 +96,13 @@ export class BlockEviction {
    * Call this before a firing is enqueued. If there is a shortage, it throws SETTEE_JOB_BUSY while
    * packing is about to end it, and SETTEE_JOB_FULL otherwise.
    */
-  admit(job: string, shortage: string): void {
+  admit(job: string, cause: Firing['cause'], shortage: string): void {
     const { state } = this.#ports.host
     if (state.blocks.room === undefined && !parseJobName(job).isDurable) this.#updateRoom()
     if (this.lines.crowded.size > 0 || this.#hasGrown()) this.#packing.run()
     if (shortage === '') return
-    if (this.canMakeRoom(job))
+    // The due firings of operators stay in memory.
+    if (cause === 'call' && this.canMakeRoom(job))
       throw jobError('SETTEE_JOB_BUSY', `${shortage}, and they are still being moved to the table`)
     const remedy = 'add workers, cancel firings, or raise --job.max-open and --job.max-open-size'
     throw jobError('SETTEE_JOB_FULL', `${shortage}; ${remedy}`)
@@ -148,10 +149,9 @@ export class BlockEviction {
   recall(job: Job, id: number, holdMs: number): Promise<void> | undefined {
     const firing = this.#ports.host.state.firings.get(id)
     const block = firing ? undefined : this.finder.findBlock(job, id, true)
-    const step =
-      block
-        ? this.#unpacker.unpack({ block, pick: (all) => all.filter((one) => one.id === id) })
-        : firing && this.#packer.hold(firing, holdMs)
+    const step = block
+      ? this.#unpacker.unpack({ block, pick: (all) => all.filter((one) => one.id === id) })
+      : firing && this.#packer.hold(firing, holdMs)
     return step?.then(() => this.recall(job, id, holdMs))
   }
 

@@ -139,7 +139,9 @@ export class Unpacker {
     if (hasRoom && isLow && count > 0) return count
     // Other lines may have taken the room, and must not stop this one.
     const { firings, deadCount } = block.job.backlog!
-    const fits = 5 * (firings.size - deadCount) < limits.maxOpen && state.sizeBytes - state.deadBytes < limits.maxOpenBytes
+    const fits =
+      5 * (firings.size - deadCount) < limits.maxOpen &&
+      state.sizeBytes - state.deadBytes < limits.maxOpenBytes
     return inHead.length === 0 && fits ? Math.max(count, 1) : 0
   }
 
