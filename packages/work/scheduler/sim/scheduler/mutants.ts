@@ -25,7 +25,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'repeated-call-fires': ['core/apply', 'idOfFamilyCall(state, job, name, key) ?? ', ''],
   'release-counts': ['core/apply', "released: 'release'", "released: 'retry'", { knownSeeds: [14] }],
   'all-catches-up-last': ['core/catch-up', "policy.catchUp === 'all' ? dueAt", 'false ? dueAt', { knownSeeds: [17] }],
-  'queue-overlaps': ['core/firings', 'activeCount === 0', 'activeCount <= 1'],
+  'queue-overlaps': ['core/firings', 'activeCount > 0)', 'activeCount > 1)'],
   'step-after-one-shard': ['core/firings', 'runs.every(hasSucceeded)', 'runs.some(hasSucceeded)'],
   'delay-from-start': ['core/firings', 'job.cursor = Math.max(job.cursor, state.at)', ''],
   'group-one-more': ['core/dispatcher', '>= groupConcurrency', '> groupConcurrency'],

@@ -3,7 +3,7 @@ import { test, type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { createManualClock, processLogger, Secret, systemRandom } from '@settee/kit'
 import { jobError } from '../errors.ts'
-import { maxPayloadBytes, maxResultBytes, maxShards } from '../protocol/worker-api.ts'
+import { maxPayloadBytes, maxResultBytesOf, maxShards } from '../protocol/worker-api.ts'
 import type { WorkerApi, Assignments, Report } from '../protocol/worker-api.ts'
 import { createRefusal, isRefusal } from '../protocol/refusals.ts'
 import { createListener, type ListenerHandlers } from '../server/listener.ts'
@@ -24,7 +24,7 @@ const report: Report = {
 const largest = {
   token: 3, job: 'pay', jobId: 1, handler: 'h', key: 'a', scheduledAt: 8, startedAt: 9, shard: 0,
   shardCount: 2, attempt: 1, payload: 'p'.repeat(maxPayloadBytes), wantsResult: true, sagaHistory: undefined, trace: '',
-  results: Array.from({ length: maxShards }, () => 'r'.repeat(maxResultBytes)),
+  results: Array.from({ length: maxShards }, () => 'r'.repeat(maxResultBytesOf(maxShards, true))),
 }
 const assignments: Assignments = {
   isUnknown: false,
