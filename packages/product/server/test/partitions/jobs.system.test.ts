@@ -130,6 +130,19 @@ test('metrics, incidents, access rules and settings cover the partitions of a fo
       code: 'SETTEE_ACCESS_DENIED',
     })
   await Promise.all(range(12).map((i) => order.enqueue(pay, true, { id: `a${i}` })))
+  await assert.rejects(other.status(pay, 'a0'), { code: 'SETTEE_ACCESS_DENIED' })
+  for (const change of [
+    () => order.pause(pay),
+    () => order.list(pay, { status: 'dead' }),
+    () => order.cancel(pay, { status: 'all' }),
+  ])
+    await assert.rejects(change, { code: 'SETTEE_ACCESS_DENIED' })
+  for (const i of range(12))
+    await assert.rejects(order.result(pay, `a${i}`), { code: 'SETTEE_JOB_FAILED' })
+  assert.equal((await order.counts(pay)).dead, 12)
+  const first = await billing.list(pay, { status: 'dead', limit: 7 })
+  const second = await billing.list(pay, { status: 'dead', after: first.next })
+  assert.equal(new Set([...first.items, ...second.items].map(({ id }) => id)).size, 12)
   for (const [node, port] of [
     [main, 'job'],
     [follower, 'partition'],
@@ -145,7 +158,7 @@ test('metrics, incidents, access rules and settings cover the partitions of a fo
       main,
       '/access/traffic?search=other',
     )
-    return rows[0]?.refused === 36
+    return rows[0]?.refused === 37
   })
 
   // The leader reports the whole cluster, also after a partition has moved.

@@ -120,7 +120,8 @@ type JobName<Payload = unknown, Result = unknown> = Job<Payload, Result> | strin
 type FiringName = string | { readonly key: string }
 
 /**
- * See {@link jobs}. The functions can be destructured, and need the right `enqueue` on their job.
+ * See {@link jobs}. The functions can be destructured. They need the right `enqueue` on their job, but
+ * the lists, and the changes to all its firings, need `run`.
  * Inside `tx.run`, each change happens if and only if the transaction commits, and one that returns a
  * count returns undefined. Reads do not see the changes of an open transaction.
  */

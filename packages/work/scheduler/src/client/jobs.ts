@@ -4,7 +4,12 @@ import { checkOptionNames, countRange, currentContext, numberOption } from '@set
 import { trackWork } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import { checkKey, checkSmallPayload } from '../protocol/call.ts'
-import { firingSelections, jobClientExchanges, type Change } from '../protocol/job-client.ts'
+import {
+  firingSelections,
+  isJobWide,
+  jobClientExchanges,
+  type Change,
+} from '../protocol/job-client.ts'
 import { managerOf } from '../protocol/job-name.ts'
 import { checkSchedule, scheduleNameOf, type ScheduleTimes } from '../protocol/schedule-options.ts'
 import { jobClientOf } from './enqueuer.ts'
@@ -39,12 +44,18 @@ function createJobs(ctx: AppContext, enqueuer: ReturnType<typeof jobClientOf>): 
   const reader = new JobReader(ctx, branches)
   const { caller } = linkOf(ctx)
 
+  function sendNow(job: string, request: Change): Promise<number> {
+    return caller.bulk(jobClientExchanges.change, { job, requestId: '', change: request }, 0)
+  }
+
   async function send(job: string, request: Change): Promise<number | undefined> {
     if (currentContext().xid === undefined) {
       if ('id' in request && branches.findXid(job, request.id) !== undefined)
         await reader.find(job, request.id)
-      return caller.bulk(jobClientExchanges.change, { job, requestId: '', change: request }, 0)
+      return sendNow(job, request)
     }
+    // After the commit, it would be too late to refuse.
+    if (isJobWide(request)) await sendNow(job, { kind: 'checkRight' })
     // The branch may be confirmed after later enqueues, which it must leave alone.
     const bound = request.kind === 'cancelMany' && {
       lastNumbers: (await caller.bulk(jobClientExchanges.counts, { job }, 0)).lastNumbers,

@@ -48,7 +48,7 @@ export const firingSelections = ['all', 'waiting', 'dead'] as const
 export type Change =
   | { readonly kind: 'cancel' | 'retry'; readonly id: string }
   | { readonly kind: 'cancelKey' | 'removeSchedule'; readonly key: string }
-  | { readonly kind: 'pause' | 'resume' | 'retryDead' }
+  | { readonly kind: 'pause' | 'resume' | 'retryDead' | 'checkRight' }
   | { readonly kind: 'setConcurrency'; readonly concurrency: number }
   | (ValueOf<typeof scheduleChange> & { readonly kind: 'upsertSchedule' })
   | (ValueOf<typeof cancelMany> & { readonly kind: 'cancelMany' })
@@ -62,7 +62,13 @@ const [byId, byKey, plain] = [struct({ id: text }), struct({ key: text }), struc
 const change = variants<Change>({
   cancel: byId, retry: byId, cancelKey: byKey, removeSchedule: byKey, pause: plain, resume: plain,
   retryDead: plain, setConcurrency: struct({ concurrency: uint }), upsertSchedule: scheduleChange, cancelMany,
+  checkRight: plain,
 })
+
+/** Whether the change reaches what other services have enqueued, and so needs the right `run`. */
+export function isJobWide(request: Change): boolean {
+  return !('id' in request || 'key' in request)
+}
 
 const changeRequest = struct({ job: text, requestId: text, change })
 /** A repeated `requestId` changes nothing. */

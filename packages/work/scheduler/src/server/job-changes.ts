@@ -69,6 +69,8 @@ export class JobChanges {
         const counts = await peers.callAll<number>('job.changeAll', { job, change })
         return counts.reduce((sum, one) => sum + one, 0)
       }
+      case 'checkRight':
+        return 0
       case 'upsertSchedule':
         return this.#inTurn(`${job}/${change.key}`, () => schedules.upsert(job, change, rights))
       case 'removeSchedule':

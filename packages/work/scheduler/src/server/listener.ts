@@ -15,7 +15,7 @@ import type { WorkerApi } from '../protocol/worker-api.ts'
 import { eagerExchanges } from '../protocol/eager.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
 import { inspectionExchanges } from '../protocol/inspections.ts'
-import { jobClientExchanges } from '../protocol/job-client.ts'
+import { isJobWide, jobClientExchanges } from '../protocol/job-client.ts'
 import { historyExchanges } from '../histories/protocol/frames.ts'
 import type { Durables } from './durables.ts'
 import type { EagerStarts } from './eager-starts.ts'
@@ -131,6 +131,12 @@ export function createAnswerer(
     requireEnqueue(rights, request.job)
     return request
   }
+  /** For a request that reads or changes what other services have enqueued. */
+  const allowAll = <Request extends { readonly job: string }>(request: Request): Request => {
+    const denial = rights('run', request.job)
+    if (denial !== undefined) throw denial
+    return request
+  }
   return {
     join: (profile) => scheduler.workerApiOf(worker, undefined, rights).join(profile),
     poll: (heldRuns) => scheduler.workerApiOf(worker).poll(heldRuns),
@@ -150,10 +156,11 @@ export function createAnswerer(
     result: (request) => jobReads.result(allow(request).job, request.id, request.mayWait),
     findKey: async (request) => jobReads.findKey(allow(request).job, request.key),
     counts: (request) => jobReads.count(allow(request).job),
-    firings: (request) => jobReads.list(allow(request)),
+    firings: (request) => jobReads.list(allowAll(request)),
     schedules: async (request) =>
-      scheduler.schedules.list(allow(request).job, request.after, request.limit),
-    change: (request) => scheduler.jobChanges.apply(allow(request), rights),
+      scheduler.schedules.list(allowAll(request).job, request.after, request.limit),
+    change: (request) =>
+      scheduler.jobChanges.apply((isJobWide(request.change) ? allowAll : allow)(request), rights),
     put: (request) => managedJobs.put(request, rights),
     get: async (name) => managedJobs.get(allow(name)),
     delete: (name) => managedJobs.delete(allow(name)),

@@ -22,9 +22,11 @@ it('a snapshot can hold the maximum amount of open payloads', () => {
   assert.ok(machine.snapshot().length > defaultLimits.maxOpenBytes)
 })
 
-it('a state of many stubs is snapshotted less often, and without a thread', () => {
+it('a small state, or one of many stubs, is snapshotted without a thread, and the latter less often', () => {
   const machine = createMachine(1)
   const { stubs } = machine.state
+  assert.equal(machine.source, undefined)
+  for (let i = 0; i <= 20_000; i++) machine.state.jobOf(`job-${i}`)
   assert.notEqual(machine.source, undefined)
   const job = machine.state.jobOf('mail')
   for (let id = 1; id <= 10_000; id++) stubs.add({ job, id, dueAt: 1, write: 1, checksum: 1 }, '')

@@ -16,22 +16,22 @@ export interface Machine extends InternalStateMachine<JournalRecord, readonly nu
 
 const packedFiringBytes = 4
 const minEvictedWithoutThread = 10_000
-const maxItemsWithoutThread = 50_000
+const maxItemsWithoutThread = { usual: 20_000, mostlyEvicted: 50_000 }
 const maxBytesWithoutThread = 48 * 2 ** 20
 
 /**
  * A snapshot of such a state mostly copies bytes, which blocks the event loop only briefly. A thread
- * would need memory for two more copies of the state.
+ * would replay the whole journal, and need memory for two more copies of the state.
  */
-function isMostlyEvicted(state: State): boolean {
+function hasFewItems(state: State): boolean {
   const { stubs, blocks, firings, jobs, ended, sizeBytes, histories } = state
-  if (stubs.size + blocks.openCount < minEvictedWithoutThread) return false
+  const isMostlyEvicted = stubs.size + blocks.openCount >= minEvictedWithoutThread
   const maxBytes = maxBytesWithoutThread + stubs.size * stubBytes
   if (sizeBytes + blocks.outcomeBytes + (histories?.sizeBytes ?? 0) > maxBytes) return false
   const endedCount = ended.values().reduce((sum, { length }) => sum + length, 0)
   return (
     firings.size + jobs.size + endedCount + blocks.outcomes.size + countPackedKeys(state) <=
-    maxItemsWithoutThread
+    maxItemsWithoutThread[isMostlyEvicted ? 'mostlyEvicted' : 'usual']
   )
 }
 
@@ -61,6 +61,6 @@ export function createMachine(rememberedCalls?: number): Machine {
         state,
       ),
   }
-  const get = () => (isMostlyEvicted(state) ? undefined : source)
+  const get = () => (hasFewItems(state) ? undefined : source)
   return Object.defineProperty(machine, 'source', { get, enumerable: true })
 }
