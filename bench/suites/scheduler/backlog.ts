@@ -43,7 +43,7 @@ export async function measureBacklogs(report: Report, options: BenchOptions): Pr
 }
 
 /** Fills a new control plane once, restarts it, and lets one worker drain it. */
-export async function measureDeepBacklog(report: Report, count: number): Promise<void> {
+async function measureDeepBacklog(report: Report, count: number): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const dataDir = await makeDataDir(stack)
   const add = (phase: string, figures: Figures): void =>

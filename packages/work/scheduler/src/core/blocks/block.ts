@@ -3,8 +3,7 @@
  * The state says which of its firings still belong to it, and what has become of them.
  */
 import { hashName } from '@settee/kit/internal'
-import { uint } from '@settee/kit/internal/fields'
-import { ByteReader, ByteWriter } from '@settee/wire/internal'
+import { uint, type FieldReader } from '@settee/kit/internal/fields'
 import type { JobStatus } from '../../protocol/job-client.ts'
 import type { RowRef } from '../eviction/stub-page.ts'
 
@@ -70,20 +69,54 @@ export function isLineKind(kind: BlockKind): boolean {
   return kind === 'queued' || kind === 'ready'
 }
 
-/** Stores rising ids as their differences, which mostly take one byte. */
+/** Stores rising ids as their differences, each a `uint` that mostly takes one byte. */
 export function setIds<One extends object>(block: One, ids: readonly number[]): One & Members {
-  const writer = new ByteWriter(ids.length + 16)
-  for (let i = 0; i < ids.length; i++) uint.write(writer, ids[i]! - (ids[i - 1] ?? 0))
+  const bytes: number[] = []
+  for (let i = 0; i < ids.length; i++) {
+    let rest = ids[i]! - (ids[i - 1] ?? 0)
+    for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push(128 + (rest % 128))
+    bytes.push(rest)
+  }
   const bounds = { count: ids.length, firstId: ids[0]!, lastId: ids.at(-1)! }
-  return Object.assign(block, bounds, { ids: new Uint8Array(writer.bytes()) })
+  return Object.assign(block, bounds, { ids: Uint8Array.from(bytes) })
 }
 
-export function readerOf({ buffer, byteOffset, length }: Uint8Array): ByteReader {
-  return new ByteReader(Buffer.from(buffer, byteOffset, length))
+/** The core cannot load `ByteReader`. Bytes that a checksum has covered need only this. */
+class Reader implements FieldReader {
+  readonly #bytes: Buffer
+  #at = 0
+
+  constructor({ buffer, byteOffset, length }: Uint8Array) {
+    this.#bytes = Buffer.from(buffer, byteOffset, length)
+  }
+
+  get remaining(): number {
+    return this.#bytes.length - this.#at
+  }
+
+  u8(): number {
+    return this.#bytes.readUInt8(this.#at++)
+  }
+
+  u16(): number {
+    return this.u8() * 256 + this.u8()
+  }
+
+  utf8(sizeBytes: number): string {
+    return this.#bytes.toString('utf8', this.#at, (this.#at += sizeBytes))
+  }
+
+  raw(sizeBytes: number): Uint8Array {
+    return this.#bytes.subarray(this.#at, (this.#at += sizeBytes))
+  }
+}
+
+export function readerOf(bytes: Uint8Array): FieldReader {
+  return new Reader(bytes)
 }
 
 export function listIds(block: Pick<Members, 'ids'>): number[] {
-  const reader = readerOf(block.ids)
+  const reader = new Reader(block.ids)
   const ids: number[] = []
   for (let id = 0; reader.remaining > 0;) ids.push((id += uint.read(reader)))
   return ids

@@ -12,7 +12,7 @@ export function keepsOutcome({ blocks }: State, { cause, history, phase }: Firin
   return blocks.room !== undefined && history === undefined && isAskedFor
 }
 
-export function outcomeKindOf({ phase }: Firing): 'succeeded' | 'cancelled' {
+function outcomeKindOf({ phase }: Firing): 'succeeded' | 'cancelled' {
   return phase === 'succeeded' ? phase : 'cancelled'
 }
 
