@@ -126,7 +126,7 @@ function Actions({ view }: JobProps): ReactNode {
       ) : null}
       {view.managedBy ? null : <RunNow view={view} />}
       {view.isPaused ? <Resume view={view} /> : <Action method="pause" request={{ job }} />}
-      <EditDialog view={view} />
+      {view.features?.scheduleOf ? null : <EditDialog view={view} />}
       {view.isEdited ? <Action method="reset" request={{ job }} /> : null}
       {remove}
     </div>

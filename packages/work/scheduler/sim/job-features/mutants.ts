@@ -12,5 +12,5 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'schedule-overlaps': ['scheduler/src/core/catch-up', 'hasUnfinishedFiring || ', ''],
   'no-failure-call': ['scheduler/src/core/firings', 'firing.job.policy.hasOnFailure && ', 'false && '],
   'unreadable-stays-held': ['scheduler/src/core/stuck-firings', '.filter((run) => !this.holdBack(run))', '.slice(0, 0)'],
-  'batch-mixes-outcomes': ['scheduler/src/client/batches', 'readOutcome(outcomes[i])', 'readOutcome(outcomes[(i + 1) % items.length])'],
+  'batch-mixes-outcomes': ['scheduler/src/client/batches', 'read(outcomes[i], run)', 'read(outcomes[(i + 1) % items.length], run)'],
 })

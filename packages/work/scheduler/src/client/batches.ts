@@ -1,7 +1,13 @@
 /** Gathers the runs of one job in a worker, and gives each the outcome that its batch has for it. */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { currentWork, handlerInfo, repetitionError, runRequest } from '@settee/kit/internal'
-import type { Clock, HandlerInfo, Timer } from '@settee/kit/internal'
+import {
+  currentWork,
+  handlerInfo,
+  messageOf,
+  repetitionError,
+  runRequest,
+} from '@settee/kit/internal'
+import type { Clock, HandlerInfo, SetteeError, Timer } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import { HandledRun, NotAttemptedError, type Run } from './run.ts'
 
@@ -67,7 +73,8 @@ export class Batches<Payload> {
     const run = Object.assign(plain, { within: AsyncLocalStorage.snapshot() })
     const leave = (): void => {
       this.#waiting.delete(item)
-      item.reject(new NotAttemptedError())
+      const isTimeout = (run.signal.reason as SetteeError).details['why'] === 'timeout'
+      item.reject(isTimeout ? run.signal.reason : new NotAttemptedError())
     }
     const item = { ...Promise.withResolvers(), run, sinceMs: this.#clock.monotonic(), leave }
     run.signal.addEventListener('abort', leave)
@@ -120,8 +127,9 @@ export class Batches<Payload> {
         )
       }
       const shared = typeof outcomes === 'function' ? outcomes : undefined
-      for (const [i, { resolve }] of items.entries())
-        resolve(Array.isArray(outcomes) ? readOutcome(outcomes[i]) : shared)
+      const read = Array.isArray(outcomes) && outcomes.every(isSettled) ? readSettled : readOutcome
+      for (const [i, { resolve, run }] of items.entries())
+        resolve(Array.isArray(outcomes) ? read(outcomes[i], run) : shared)
     } catch (error) {
       for (const { reject } of items) reject(error)
     }
@@ -139,11 +147,23 @@ function runsAlone({ run }: Item<unknown>): boolean {
 async function readOutcome(pending: unknown): Promise<unknown> {
   const outcome: unknown = await pending
   if (outcome instanceof Error) throw outcome
-  const settled = outcome as PromiseSettledResult<unknown> | undefined
-  if (settled?.status === 'rejected' && 'reason' in settled) throw settled.reason
-  return settled?.status === 'fulfilled' && 'value' in settled
-    ? readOutcome(settled.value)
-    : outcome
+  return outcome
+}
+
+function isSettled(outcome: unknown): boolean {
+  const { status, ...rest } = { ...(outcome as PromiseSettledResult<unknown>) }
+  return ['fulfilled value', 'rejected reason'].includes(`${status} ${Object.keys(rest).join()}`)
+}
+
+async function readSettled(outcome: unknown, run: Run<unknown>): Promise<unknown> {
+  const settled = outcome as PromiseSettledResult<unknown>
+  if (settled.status === 'fulfilled') return readOutcome(settled.value)
+  if (settled.reason instanceof Error) throw settled.reason
+  // It may be a result of the application, such as a declined payment, which must not be repeated.
+  HandledRun.attemptOf(run).hasSucceeded = true
+  throw badOption(
+    `the outcome { status: 'rejected', reason } may mean a failure or a result (${messageOf(settled.reason)}); reject with an Error, or return the result in a promise`,
+  )
 }
 
 /** A batch is repeated like any handler, but has no key from which an id could be derived. */

@@ -86,7 +86,8 @@ export class JobBranches {
     }
     const isJob = managerOf(job) === undefined
     try {
-      const order = isJob && (keying ? `key ${keying.key}` : `id ${id}`)
+      // The key of a throttled enqueue is its id.
+      const order = isJob && (keying && keying.key !== id ? '' : id)
       await join(call, optionsOf(job, `enqueue ${job} as ${id}`, order))
     } catch (error) {
       this.#contentHashes.delete(name)
@@ -98,9 +99,11 @@ export class JobBranches {
 
   async change(job: string, change: Change): Promise<void> {
     await this.#precheck(job)
-    const subject = 'id' in change ? `id ${change.id}` : 'key' in change ? `key ${change.key}` : ''
-    const options = optionsOf(job, `${change.kind} ${job} ${subject}`.trim(), subject)
-    await this.#register({ job, requestId: randomUUID(), change }, options)
+    const subject = 'id' in change ? change.id : 'key' in change ? change.key : ''
+    const summary = `${change.kind} ${job} ${subject}`.trim()
+    // A cancellation must follow the enqueue of its id, and precede a later enqueue with its key.
+    for (const order of change.kind === 'cancel' ? [change.id, ''] : [''])
+      await this.#register({ job, requestId: randomUUID(), change }, optionsOf(job, summary, order))
   }
 
   /** Returns the transaction in which this process has recently enqueued the id. */
@@ -151,7 +154,10 @@ function track<Value>(recent: Map<string, Value>, name: string, value: Value): v
   for (const old of recent.keys().take(maxTrackedIds)) recent.delete(old)
 }
 
-/** @param subject branches with the same one are confirmed in their order. */
+/**
+ * @param subject branches with the same one are confirmed in their order. It is the id of an enqueue
+ *   without a key, and empty for all that can change other firings of the job.
+ */
 function optionsOf(job: string, summary: string, subject: string | false): JoinOptions {
   const requiredRight = ['enqueue', parseJobName(job).resource] as const
   const order = subject !== false && { orderKey: `job ${job} ${subject}` }

@@ -42,6 +42,7 @@ import { reopen } from '../histories/core/starts.ts'
 import { launchOrRestart } from '../histories/core/restarts.ts'
 import { prepareRun } from '../histories/core/run-numbers.ts'
 import { addSignalId, extend, hasSignal } from './history.ts'
+import { failureOf } from './follow-ups.ts'
 import { jobStatusOf } from './job-status.ts'
 import { callKeyed, useKeys } from './keyed-calls.ts'
 import { holderOf, releaseKey } from './keys.ts'
@@ -91,6 +92,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     if ((state.jobs.get(name)?.version ?? 0) !== version) return 0
     const job = Object.assign(state.jobOf(name), spec)
     if (pauses) job.isPaused = true
+    if (job.policy.schedule !== undefined)
+      job.hasUnfinishedFiring = state.jobs.get(job.policy.next[0]!)?.keys?.byKey.has(name) === true
     if (cursor > 0) job.cursor = Math.max(cursor, job.firedAt)
     return markJobChanged(state, job)
   },
@@ -206,8 +209,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   },
 
   cancelWaiting(state, { job }) {
-    const firings = firingsOf(state, { job, firing: 0 }).filter((one) =>
-      ['deferred', 'waiting'].includes(jobStatusOf(one)!),
+    const firings = firingsOf(state, { job, firing: 0 }).filter(
+      (one) => ['deferred', 'waiting'].includes(jobStatusOf(one)!) && failureOf(one) === undefined,
     )
     const packedCount = cancelBlocks(state, job, ['deferred', 'waiting'])
     cancelAll(state, firings, 'cancelled')

@@ -139,7 +139,7 @@ const fields = {
   keepIds: struct({}),
   useKeys: struct({ job: text }),
   callKeyed: struct({ ...callFields, keying }),
-  /** Cancels the firings of a job that are deferred or waiting. */
+  /** Cancels the firings of a job that are deferred or waiting, but no call of `onFailure`. */
   cancelWaiting: struct({ job: text }),
   holdLimits: holderFields,
   useQuota: quotaUseFields,

@@ -101,7 +101,9 @@ export function fire(state: State, firing: Firing, mustQueue = false): void {
   const { policy, backlog } = firing.job
   if (policy.overlap === 'replace' && !mustQueue) {
     backlog!.live ??= new Set(backlog!.firings.values().filter(isLive))
-    const liveFirings = [...backlog!.live].sort((one, other) => one.id - other.id)
+    const liveFirings = [...backlog!.live]
+      .filter((one) => failureOf(one) === undefined)
+      .sort((one, other) => one.id - other.id)
     cancelAll(state, liveFirings, 'replaced')
   }
   if (backlog!.queued === undefined && canActivate(state, firing.job, firing.id))

@@ -1,4 +1,5 @@
 /** Applies the enqueues that have a key. */
+import { readLimitKey } from './permits/limit-key.ts'
 import { callName, idOfCall } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { addCall, replaceContent } from './firings.ts'
@@ -14,13 +15,13 @@ export function useKeys(state: State, { job: name }: Content<'useKeys'>): number
   return 1
 }
 
-/** Returns the holder that an enqueue would join. A new payload never joins a unique firing. */
+/** Returns the holder that an enqueue would join. One of another mode may not do what it promises. */
 export function findHolder(
   { keys }: Job,
   { key, mode }: Content<'callKeyed'>['keying'],
 ): Holder | undefined {
   const holder = keys?.byKey.get(key)
-  return mode === 'debounce' && holder?.mode !== 'debounce' ? undefined : holder
+  return mode === 'unfinished' || mode === holder?.mode ? holder : undefined
 }
 
 /**
@@ -35,7 +36,7 @@ export function callKeyed(state: State, content: Content<'callKeyed'>): number {
   const job = state.jobOf(content.job)
   const name = callName(job.name, id)
   const holder = findHolder(job, keying)
-  if (holder === undefined) {
+  if (holder === undefined || changesLimitKey(state, holder, content)) {
     const { key, mode, maxDelayMs } = keying
     const [firing, latestAt] = [state.lastFiringId + 1, Math.max(state.at + maxDelayMs, at)]
     job.keys ??= new KeyTable()
@@ -55,4 +56,10 @@ export function callKeyed(state: State, content: Content<'callKeyed'>): number {
   }
   state.recentCalls.set(name, holder.firing)
   return -holder.firing
+}
+
+/** The firing may already wait for a permit of its limit key, so it cannot take another one. */
+function changesLimitKey(state: State, holder: Holder, call: Content<'callKeyed'>): boolean {
+  const firing = call.keying.mode === 'debounce' ? state.firings.get(holder.firing) : undefined
+  return firing !== undefined && readLimitKey(firing.trace) !== readLimitKey(call.trace)
 }

@@ -21,6 +21,12 @@ import type { Timetable } from './timing.ts'
 /** The maximum number of scheduled firings of one job that may be queued or active. */
 export const maxTimedCount = 100
 
+/** An application's schedule enqueues one firing at a time. */
+export function countRemainingFirings({ policy, backlog, hasUnfinishedFiring }: Job): number {
+  if (policy.schedule !== undefined) return hasUnfinishedFiring ? 0 : 1
+  return maxTimedCount - (backlog?.timedCount ?? 0)
+}
+
 /** Gives the runs of jobs with a `limit` their permits. */
 export interface RunAdmission {
   /** Whether the run may start. If that changes, `Dispatcher.readmit` is called. */
@@ -173,8 +179,7 @@ export class Planner {
   /** Returns how many times were fired or missed. */
   #fire(job: Job, now: number): number {
     const { state, limits, decide, timetableOf } = this.#ports
-    const maxCount = job.policy.schedule === undefined ? maxTimedCount : 1
-    const remainingFirings = maxCount - (job.backlog?.timedCount ?? 0)
+    const remainingFirings = countRemainingFirings(job)
     // Since the job became due, the clock may have gone back, or an operator may have retried a
     // firing.
     if (job.dueAt > now || isWaitingForFiringEnd(job)) this.plan(job)

@@ -19,7 +19,7 @@ import {
   specOf,
 } from '../core/options.ts'
 import type { Definition, Edits, Policy, Spec } from '../core/options.ts'
-import { maxTimedCount } from '../core/planner.ts'
+import { countRemainingFirings } from '../core/planner.ts'
 import {
   findRepeatedTime,
   lastFiredAt,
@@ -105,6 +105,12 @@ export class Catalog {
   /** Returns the command that {@link edit} would write. `reset` restores the code's declaration. */
   draft(name: string, edits: Edits | 'reset', replacesEdits = false): Content<'define'> {
     const job = this.#scheduler.state.jobs.get(name)
+    if (job?.policy.schedule !== undefined) {
+      throw jobError(
+        'SETTEE_JOB_CONFLICT',
+        `job "${name}" is a schedule that only its application can change, with upsertSchedule(); you can pause or remove it`,
+      )
+    }
     if (job !== undefined && job.declared !== '') {
       return this.#buildDefinition(
         name,
@@ -409,11 +415,10 @@ export class Catalog {
     const pastShards =
       job &&
       (job.policy.shards === policy.shards ? job.policy.pastShards : this.#shardCounts.record(job))
-    const { owner, hasHeaderKeys, schedule, next } = job?.policy ?? {}
-    const fixed = schedule && { schedule, next: next!, overlap: 'beside' as const }
+    const { owner, hasHeaderKeys } = job?.policy ?? {}
     const spec = {
       timing: timings.share({ ...timing, window: job?.timing.window }),
-      policy: policies.share({ ...policy, pastShards, owner, hasHeaderKeys, ...fixed }),
+      policy: policies.share({ ...policy, pastShards, owner, hasHeaderKeys }),
       payload: payload.toWellFormed(),
     }
     return {
@@ -479,7 +484,7 @@ export class Catalog {
       timetableOf(one, state.calendars.get(one.calendar)),
     ) as [Timetable, Timetable]
     const mayFire = !this.unplanned.has(job) && shortageOf(state, limits, job) === ''
-    const remainingFirings = mayFire ? maxTimedCount - (job.backlog?.timedCount ?? 0) : 0
+    const remainingFirings = mayFire ? countRemainingFirings(job) : 0
     const doneAt = lastFiredAt(state, job, now)
     const change = { job, timing, before, after, now, doneAt, remainingFirings }
     const { fires, cursor } = planScheduleChange(change)

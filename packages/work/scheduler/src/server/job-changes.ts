@@ -1,7 +1,8 @@
 /** Makes the changes that applications ask for; see protocol/job-client.ts. */
 import { isSetteeError } from '@settee/kit/internal'
+import { failureOf } from '../core/follow-ups.ts'
 import type { JobRights } from '../core/roster.ts'
-import type { Job } from '../core/state.ts'
+import type { Firing, Job } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import type { Change, ChangeRequest, JobStatus } from '../protocol/job-client.ts'
 import type { Catalog } from './catalog.ts'
@@ -26,10 +27,11 @@ const statusesBySelection: Readonly<Record<string, readonly JobStatus[]>> = {
   waiting: ['deferred', 'waiting'],
   dead: ['dead'],
 }
-const pageLength = 256
+const pageLength = 1000
 
 export class JobChanges {
   readonly #scheduler: Dependencies
+  readonly #cancellations = new Set<{ readonly job: Job; readonly lastNumber: number }>()
   readonly #turns = new Turns()
 
   constructor(scheduler: Dependencies) {
@@ -102,20 +104,32 @@ export class JobChanges {
     return writer.submit('cancelWaiting', { job: name })
   }
 
+  /** Whether a cancellation that is in progress may still reach this firing. */
+  mayCancel(job: Job, firing: number): boolean {
+    return this.#cancellations.values().some((one) => one.job === job && firing <= one.lastNumber)
+  }
+
   async #cancelUpTo(job: Job, selection: string, lastNumber: number): Promise<number> {
+    const cancellation = { job, lastNumber }
+    const isSelected = (one: Firing): boolean =>
+      one.id <= lastNumber && (selection !== 'waiting' || failureOf(one) === undefined)
     let count = 0
-    for (const status of statusesBySelection[selection]!) {
-      for (let after = 0; after < lastNumber;) {
-        const page = await this.#scheduler.jobFirings.list(job, status, after, pageLength)
-        const selected = page.filter(({ id }) => id <= lastNumber)
-        const counts = await Promise.all(
-          selected.map(({ id }) => this.#changeOne('cancel', job, id)),
-        )
-        count += counts.reduce((sum, one) => sum + one, 0)
-        after = page.at(-1)?.id ?? Infinity
+    this.#cancellations.add(cancellation)
+    try {
+      for (const status of statusesBySelection[selection]!) {
+        for (let after = 0; after < lastNumber;) {
+          const page = await this.#scheduler.jobFirings.list(job, status, after, pageLength)
+          const cancelling = page
+            .filter(isSelected)
+            .map(({ id }) => this.#changeOne('cancel', job, id))
+          count += (await Promise.all(cancelling)).reduce((sum, one) => sum + one, 0)
+          after = page.at(-1)?.id ?? Infinity
+        }
       }
+      return count
+    } finally {
+      this.#cancellations.delete(cancellation)
     }
-    return count
   }
 
   async #changeDefinition(name: string, change: Change, { owner }: JobRights): Promise<number> {

@@ -1,11 +1,13 @@
 /** Answers an application's questions about its jobs; see protocol/job-client.ts. */
+import { endedFiringsOf } from '../core/ended-lists.ts'
+import { hasSchedule } from '../core/options.ts'
 import { stripLog } from '../core/failure-log.ts'
 import { jobStatusOf } from '../core/job-status.ts'
 import { holderOf } from '../core/keys.ts'
 import { partitionOfFiring } from '../core/partitions/state.ts'
-import { keyOf, type Firing } from '../core/state.ts'
+import { keyOf, type Firing, type Job } from '../core/state.ts'
 import { badOption } from '../errors.ts'
-import { jobStatuses } from '../protocol/job-client.ts'
+import { jobStatuses, unstoredMark } from '../protocol/job-client.ts'
 import type { CountsView, FiringPage, FiringView, ListRequest } from '../protocol/job-client.ts'
 import { managerOf } from '../protocol/job-name.ts'
 import { batchLength } from '../protocol/worker-api.ts'
@@ -50,13 +52,27 @@ export class JobReads {
       if (isEnding) writer.expedite()
       firing = (await this.#waits.wait(firing.id, steadyMs)) ?? firing
     }
-    const results = firing.phase === 'succeeded' ? firing.runs.map(({ result }) => result) : []
+    const results = firing.phase === 'succeeded' ? readResults(firing) : []
     return { ...this.#toView(firing), payload: undefined, results }
   }
 
   async find(name: string, id: string): Promise<Firing | undefined> {
     const job = this.#scheduler.state.jobs.get(requireOrdinary(name))
-    return job && this.#scheduler.jobFirings.find(job, id)
+    return (
+      job && ((await this.#scheduler.jobFirings.find(job, id)) ?? this.#findUnenqueued(job, id))
+    )
+  }
+
+  /** No index has the scheduled firings, or the ended ones that followed others. Lists show them too. */
+  #findUnenqueued(job: Job, id: string): Firing | undefined {
+    const isMatch = (one: Firing): boolean =>
+      (one.cause === 'time' || one.cause === 'step') &&
+      keyOf(one) === id &&
+      jobStatusOf(one) !== undefined
+    const open = hasSchedule(job.timing) && id.endsWith('Z') ? job.backlog?.firings : undefined
+    return (
+      open?.values().find(isMatch) ?? endedFiringsOf(this.#scheduler.state, job).findLast(isMatch)
+    )
   }
 
   findKey(job: string, key: string): string {
@@ -139,6 +155,13 @@ export class JobReads {
     const key = holderOf(firing)?.key ?? ''
     return { ...view, id: keyOf(firing), key, status, scheduledAt, endedAt, payload, results: [] }
   }
+}
+
+function readResults({ cause, runs }: Firing): string[] {
+  const isKept = cause === 'call' || cause === 'person'
+  return isKept
+    ? runs.map(({ result }) => result)
+    : [`${unstoredMark}only an enqueued firing keeps its result`]
 }
 
 function hasOutcome({ phase }: Firing): boolean {

@@ -3,6 +3,7 @@ import { idOfCall } from '../core/call-ids.ts'
 import type { Content } from '../core/commands.ts'
 import { findHolder } from '../core/keyed-calls.ts'
 import { indexOf } from '../core/partitions/layout.ts'
+import type { Job } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { familyOf } from '../protocol/job-name.ts'
 import type { Call } from '../protocol/worker-api.ts'
@@ -11,6 +12,7 @@ import type { JobClientPorts } from './job-reads.ts'
 
 interface Dependencies extends JobClientPorts {
   readonly catalog: Pick<Catalog, 'checkJobLimit'>
+  readonly jobChanges: { mayCancel(job: Job, firing: number): boolean }
   readonly isSecondary: boolean
 }
 
@@ -34,8 +36,14 @@ export class KeyedEnqueues {
     const job = state.jobs.get(content.job)
     if (state.partition !== undefined && (job?.keys === undefined || this.#isSpread(job.name)))
       await this.gather(content.job)
-    const holder = content.keying.mode === 'debounce' && job && findHolder(job, content.keying)
-    const recalling = holder ? jobFirings.recall(job, holder.firing) : undefined
+    const holder = job && findHolder(job, content.keying)
+    if (holder && this.#scheduler.jobChanges.mayCancel(job, holder.firing))
+      throw jobError(
+        'SETTEE_JOB_BUSY',
+        `the firing with the key "${holder.key}" is being cancelled`,
+      )
+    const isDebounce = holder !== undefined && content.keying.mode === 'debounce'
+    const recalling = isDebounce ? jobFirings.recall(job!, holder.firing) : undefined
     if (recalling !== undefined) await recalling
     return writer.submit('callKeyed', content)
   }

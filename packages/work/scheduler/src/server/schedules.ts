@@ -49,16 +49,17 @@ export class Schedules {
     const old = state.jobs.get(name)
     if (old !== undefined && old.policy.schedule === undefined)
       throw jobError('SETTEE_JOB_REFUSED', `the name "${name}" belongs to another job`)
-    const hasSameOptions = old?.policy.schedule!.options === options
+    const oldOptions = old?.policy.schedule!.options
     const hasSameOwner = JSON.stringify(owner) === JSON.stringify(old?.policy.owner)
-    if (hasSameOptions && hasSameOwner && old.payload === payload) return 0
-    const window = hasSameOptions ? old.timing.window : this.#planWindow(name, checked, old)
-    if (window === 'over') return this.remove(job, key)
+    if (oldOptions === options && hasSameOwner && old!.payload === payload) return 0
+    const hasSameTimes = oldOptions !== undefined && timesOf(oldOptions) === timesOf(options)
+    const window = hasSameTimes ? old!.timing.window : this.#planWindow(name, checked, old)
+    if (window === 'over') return 0
     const headers = JSON.stringify({ [limitKeyHeader]: times.limitKey ?? key })
     const trace = markFiring({ job, id: key, trace: headers })
     const schedule = { key, trace, options, priority: times.priority ?? 0 }
     const policy = { ...checked.policy, app, next: [job], owner, schedule }
-    const timing = hasSameOptions ? old.timing : { ...checked.timing, window }
+    const timing = { ...checked.timing, window }
     await catalog.defineSchedule(name, { timing, policy, payload })
     return 1
   }
@@ -111,9 +112,15 @@ export class Schedules {
         old?.firedAt ?? 0,
       )
     } catch (error) {
-      // The options are valid, so the end has passed.
-      if (isSetteeError(error, 'SETTEE_JOB_BAD_OPTION')) return 'over'
-      throw error
+      if (!isSetteeError(error, 'SETTEE_JOB_BAD_OPTION')) throw error
+      // The options are valid, so the end has passed. An existing schedule may still owe times.
+      return old ? { first: old.timing.window?.first ?? 0, last: endAt, requestId: '' } : 'over'
     }
   }
+}
+
+/** Returns the options that choose the times, so that a change of the others does not restart `count`. */
+function timesOf(options: string): string {
+  const { priority: _priority, limitKey: _key, ...times } = JSON.parse(options) as ScheduleTimes
+  return JSON.stringify({ ...times, catchUp: undefined, catchUpWindowMs: undefined })
 }

@@ -11,6 +11,7 @@ import type { JobRights, Member } from '../core/roster.ts'
 import type { Ending, Firing, ShardRun } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
+import { unstoredMark } from '../protocol/job-client.ts'
 import { managerOf } from '../protocol/job-name.ts'
 import {
   batchLength,
@@ -193,7 +194,7 @@ export class WorkerRegistry {
           ...attempts.conclude(run, outcome, rights, prepared),
           checkpoint: undefined,
         })
-      } else if (run?.token === token) this.#end(run, outcome)
+      } else if (run?.token === token) this.#end(run, markLostResult(member!, run, outcome))
       else if (this.#fencedAttempts.has(token)) {
         lateTokens.push(token)
         log.warn(`refused the outcome "${kind}", because its attempt had already ended`, {
@@ -427,6 +428,14 @@ export class WorkerRegistry {
     this.#polls.delete(member)
     member.isPolling = false
   }
+}
+
+/** A worker of 0.4.0 sends a result only for a follow-up job, which must not look like `undefined`. */
+function markLostResult({ profile }: Member, { firing }: ShardRun, outcome: Outcome): Outcome {
+  if (profile?.readsDetails || outcome.kind !== 'succeeded' || firing.job.policy.next.length > 0)
+    return outcome
+  if (buildDetails(firing, false)?.keepsResult !== true) return outcome
+  return { ...outcome, text: `${unstoredMark}its worker does not report results` }
 }
 
 /**

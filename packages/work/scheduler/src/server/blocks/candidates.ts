@@ -2,6 +2,7 @@
 import { isLineKind, type BlockKind } from '../../core/blocks/block.ts'
 import { sizeOfOutcome } from '../../core/blocks/outcomes.ts'
 import { activatesInOrder } from '../../core/firings.ts'
+import { failureOf } from '../../core/follow-ups.ts'
 import type { Firing, Job } from '../../core/state.ts'
 import type { EvictionHost, EvictionPorts } from '../eviction/ports.ts'
 import { timeOf } from './block-rows.ts'
@@ -120,6 +121,8 @@ export class Candidates {
     const { host, tuning } = this.#ports
     const { phase, runs, job, cause, stop } = firing
     if (phase === 'dead') return phase
+    // A cancellation of the waiting firings takes whole blocks, and must leave these calls.
+    if (failureOf(firing) !== undefined) return undefined
     if (phase === 'deferred')
       return firing.scheduledAt >= host.now + tuning.minWaitMs ? phase : undefined
     // The count of the active firings of such a job decides what else may start.

@@ -1,0 +1,158 @@
+/** Tests the features of jobs where they meet each other. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { sleep } from '@settee/kit/internal'
+import { hourMs, recording, start, untilAborted } from '../test/support/jobs.ts'
+import { defineLimit, refuse, schedule } from './index.ts'
+
+test('an enqueue never joins a firing that an earlier part of its transaction cancels', async (t) => {
+  const shop = await start(t)
+  const options = { key: 'k', unique: 'waiting', delayMs: hourMs }
+  let { id } = await shop.enqueue('remind', 0, options)
+  for (const round of [1, 2, 3, 4]) {
+    await shop.commit(async () => {
+      await shop.cancel('remind', round % 2 === 0 ? id : { status: 'waiting' })
+      ;({ id } = await shop.enqueue('remind', round, options))
+    })
+    assert.partialDeepStrictEqual(await shop.status('remind', id), {
+      status: 'deferred',
+      payload: round,
+    })
+  }
+  await shop.commit(async () => shop.cancel('remind', (await shop.enqueue('remind', 5)).id))
+  await shop.advance(500)
+  assert.partialDeepStrictEqual(await shop.counts('remind'), {
+    deferred: 1,
+    waiting: 0,
+    cancelled: 5,
+  })
+})
+
+test('an enqueue with another mode or limit key gets a firing of its own', async (t) => {
+  const [module, seen] = recording(
+    'sync',
+    { limit: defineLimit('api', { perKey: 1 }) },
+    untilAborted,
+  )
+  const shop = await start(t, module)
+  await shop.enqueue('sync', 'running', { key: 'k', unique: 'unfinished', limitKey: 'a' })
+  await shop.advance(500)
+  const change = await shop.enqueue('sync', 'change', {
+    key: 'k',
+    unique: 'waiting',
+    limitKey: 'a',
+  })
+  assert.equal(change.isDuplicate, undefined)
+  for (const limitKey of ['b', 'a'])
+    await shop.enqueue('sync', limitKey, { key: 'd', debounce: { delayMs: 100 }, limitKey })
+  await shop.advance(2000)
+  assert.deepEqual(seen, ['running', 'b'])
+  await shop.cancel('sync', { status: 'all' })
+})
+
+test('neither a replacement nor a cancellation of the waiting firings removes a call of onFailure', async (t) => {
+  const failures: string[] = []
+  async function onFailure({ id, signal }) {
+    await sleep(1000, shop.clock)
+    if (!signal.aborted) failures.push(id)
+  }
+  const shop = await start(
+    t,
+    schedule('pay', { overlap: 'replace', onFailure }, ({ id }) => {
+      if (id !== 'good') throw refuse('no')
+    }),
+  )
+  await shop.enqueue('pay', undefined, { id: 'first' })
+  await shop.advance(500)
+  await shop.enqueue('pay', undefined, { id: 'good' })
+  await shop.advance(2000)
+  await shop.pause('pay')
+  await shop.scheduler.enqueue(
+    { job: 'pay', id: 'second', payload: '', trace: '', at: 0, delayMs: 0, priority: 0 },
+    'person',
+  )
+  await shop.advance(500)
+  assert.equal(await shop.cancel('pay', { status: 'waiting' }), 0)
+  await shop.commit(() => shop.cancel('pay', { status: 'waiting' }))
+  await shop.resume('pay')
+  await shop.advance(2000)
+  assert.deepEqual(failures, ['first', 'second'])
+  assert.equal(await shop.statusOf('pay', 'first/onFailure'), 'succeeded')
+})
+
+test('the id of a scheduled firing from a list can be used', async (t) => {
+  const shop = await start(
+    t,
+    schedule('tick', { fixedRateMs: 60_000 }, () => Promise.reject(refuse('no'))),
+  )
+  await shop.advance(61_000)
+  const [{ id }] = (await shop.list('tick', { status: 'dead' })).items
+  assert.equal(await shop.cancel('tick', id), 1)
+  assert.equal(await shop.statusOf('tick', id), 'cancelled')
+})
+
+test('a schedule keeps its overdue times and its count when another option changes', async (t) => {
+  const [module, seen] = recording('report')
+  const shop = await start(t, module)
+  const endAt = new Date(shop.clock.now() + 3000)
+  const schedules = { ending: { endAt }, counted: { count: 3 } }
+  const upsertAll = async (more) => {
+    for (const [key, end] of Object.entries(schedules))
+      await shop.upsertSchedule('report', key, {
+        fixedRateMs: 1000,
+        catchUp: 'all',
+        payload: key,
+        ...end,
+        ...more,
+      })
+  }
+  await shop.pause('report')
+  await upsertAll({})
+  await shop.advance(10_000)
+  await upsertAll({ priority: 7 })
+  await assert.rejects(
+    shop.scheduler.catalog.edit('schedule:report:ending', { cron: '@daily' }),
+    /upsertSchedule/,
+  )
+  await shop.resume('report')
+  await shop.advance(10_000)
+  assert.deepEqual(
+    Object.values(Object.groupBy(seen, String)).map(({ length }) => length),
+    [3, 3],
+  )
+})
+
+test('a schedule does not overlap itself when its times change, or when it is created again', async (t) => {
+  const [module, seen] = recording('poll', {}, untilAborted)
+  const shop = await start(t, module)
+  await shop.upsertSchedule('poll', 'a', { fixedRateMs: 1000, catchUp: 'all' })
+  await shop.advance(8000)
+  await shop.upsertSchedule('poll', 'a', { fixedRateMs: 700, catchUp: 'all' })
+  await shop.advance(3000)
+  await shop.removeSchedule('poll', 'a')
+  await shop.upsertSchedule('poll', 'a', { fixedRateMs: 1000 })
+  await shop.advance(3000)
+  assert.equal(seen.length, 1)
+  await shop.removeSchedule('poll', 'a')
+  await shop.cancel('poll', { status: 'all' })
+})
+
+test('a batch does not repeat work whose result looks like a rejection, and a timeout in the wait counts', async (t) => {
+  let callCount = 0
+  const declined = { status: 'rejected', reason: 'no funds' }
+  const shop = await start(
+    t,
+    schedule('charge', { batch: { size: 2, maxWaitMs: 5000 } }, (runs) =>
+      runs.map(() => (++callCount <= 2 ? declined : Promise.resolve(declined))),
+    ),
+  )
+  await shop.enqueueMany(
+    'charge',
+    ['a', 'b', 'c', 'd'].map((id) => ({ id })),
+  )
+  await assert.rejects(shop.result('charge', 'a'), /may mean a failure or a result \(no funds\)/)
+  assert.deepEqual(await shop.result('charge', 'c'), declined)
+  await shop.enqueue('charge', undefined, { id: 'hasty', timeoutMs: 1000, maxAttempts: 2 })
+  await shop.advance(10_000)
+  assert.deepEqual([callCount, await shop.statusOf('charge', 'hasty')], [4, 'dead'])
+})
