@@ -79,7 +79,7 @@ suite('the client', () => {
     assert.equal(await shop.retry('mail', { status: 'dead' }), 1)
     assert.equal(await shop.cancel('mail', { status: 'dead' }), 0)
     await shop.advance(1000)
-    assert.equal(await shop.cancel('mail', { status: 'waiting' }), 1)
+    assert.equal(await shop.cancel('mail', { status: 'deferred' }), 1)
     assert.equal(await shop.statusOf('mail', 'mhang'), 'running')
     const cancelled = assert.rejects(shop.result('mail', 'mhang'), {
       details: { id: 'mhang', status: 'cancelled' },
@@ -395,7 +395,7 @@ suite('inside tx.run', () => {
     const shop = await start(t, module)
     await shop.enqueue('index', 'old', { delayMs: 2000 })
     await shop.commit(async () => {
-      await shop.cancel('index', { status: 'waiting' })
+      await shop.cancel('index', { status: 'deferred' })
       for (const i of range(20))
         await shop.enqueue('index', i, { key: 'a', debounce: { delayMs: 1000 } })
     })

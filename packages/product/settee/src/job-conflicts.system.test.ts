@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sleep } from '@settee/kit/internal'
-import { hourMs, recording, start, untilAborted } from '../test/support/jobs.ts'
+import { hourMs, minuteMs, recording, start, untilAborted } from '../test/support/jobs.ts'
 import { defineLimit, refuse, schedule } from './index.ts'
 
 test('an enqueue never joins a firing that an earlier part of its transaction cancels', async (t) => {
@@ -11,7 +11,7 @@ test('an enqueue never joins a firing that an earlier part of its transaction ca
   let { id } = await shop.enqueue('remind', 0, options)
   for (const round of [1, 2, 3, 4]) {
     await shop.commit(async () => {
-      await shop.cancel('remind', round % 2 === 0 ? id : { status: 'waiting' })
+      await shop.cancel('remind', round % 2 === 0 ? id : { status: 'deferred' })
       ;({ id } = await shop.enqueue('remind', round, options))
     })
     assert.partialDeepStrictEqual(await shop.status('remind', id), {
@@ -77,7 +77,57 @@ test('neither a replacement nor a cancellation of the waiting firings removes a 
   await shop.resume('pay')
   await shop.advance(2000)
   assert.deepEqual(failures, ['first', 'second'])
-  assert.equal(await shop.statusOf('pay', 'first/onFailure'), 'succeeded')
+  assert.partialDeepStrictEqual(await shop.counts('pay'), { dead: 2, succeeded: 1 })
+})
+
+test('onFailure is tried again although the job has one attempt, but not after a retry of its firing', async (t) => {
+  const [calls, broken] = [[], new Set(['a', 'b'])]
+  const onFailure = ({ id }) => {
+    calls.push(id)
+    throw new Error('the database is away')
+  }
+  const shop = await start(
+    t,
+    schedule('pay', { maxAttempts: 1, onFailure }, ({ id }) => {
+      if (broken.delete(id)) throw new Error('no')
+    }),
+  )
+  for (const id of ['a', 'b']) await shop.enqueue('pay', undefined, { id })
+  await shop.advance(500)
+  assert.equal(await shop.retry('pay', 'a'), 1)
+  await shop.advance(4500)
+  assert.deepEqual(calls, ['a', 'b', 'b', 'b'])
+  assert.equal(await shop.statusOf('pay', 'a'), 'succeeded')
+})
+
+test('a debounced firing is found by its key while it runs, and is not retried after a newer one', async (t) => {
+  const gate = Promise.withResolvers()
+  const [module, seen] = recording('index', { backoff: { minMs: 10_000 } }, ({ payload }) =>
+    payload === 'old' ? gate.promise : undefined,
+  )
+  const shop = await start(t, module)
+  const options = { key: 'k', debounce: { delayMs: 1000 } }
+  const { id } = await shop.enqueue('index', 'old', options)
+  await shop.advance(1500)
+  assert.equal(await shop.statusOf('index', { key: 'k' }), 'running')
+  await shop.enqueue('index', 'new', options)
+  gate.reject(new Error('no'))
+  await shop.advance(minuteMs)
+  assert.deepEqual(seen, ['old', 'new'])
+  assert.equal(await shop.statusOf('index', id), 'cancelled')
+  await shop.enqueue('index', 'next', options)
+  await shop.advance(2000)
+  assert.deepEqual(seen, ['old', 'new', 'next'])
+  assert.partialDeepStrictEqual(await shop.counts('index'), { waiting: 0, running: 0 })
+})
+
+test('cancelling the waiting firings leaves the deferred ones', async (t) => {
+  const shop = await start(t)
+  await shop.enqueue('mail', 1)
+  const { id } = await shop.enqueue('mail', 2, { delayMs: hourMs })
+  assert.equal(await shop.cancel('mail', { status: 'waiting' }), 1)
+  assert.equal(await shop.statusOf('mail', id), 'deferred')
+  assert.equal(await shop.cancel('mail', { status: 'deferred' }), 1)
 })
 
 test('the id of a scheduled firing from a list can be used', async (t) => {

@@ -22,6 +22,6 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'packs-despite-change': ['core/blocks/transitions', 'versionOf(firing) === versions[i]', 'true'],
   'tail-overtakes-blocks': ['server/eviction/eviction', 'this.blocks.lines.admit(firing)', 'true'],
   'collects-blocks-in-flight': ['server/eviction/row-collector', ' || this.writingBlocks.has(id)', ''],
-  'cancel-keeps-packed-keys': ['core/blocks/transitions', 'if (!state.firings.has(id)) releaseKey(state, job!, id)', ';'],
+  'cancel-keeps-packed-keys': ['core/blocks/transitions', 'if (job!.keys?.byFiring.size) releaseKeys(state, block)', ';'],
   'refill-skips-payload': ['core/eviction/transitions', 'firing!.payload = payload', ''],
 })

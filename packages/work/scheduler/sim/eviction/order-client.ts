@@ -77,9 +77,10 @@ export class OrderClient {
       isDeadOnly: chance.happens(0.3),
     }
     const isWaitingOnly = isForAll && chance.happens(0.3)
+    const isDeferred = isWaitingOnly && chance.happens(0.5)
     if (!isForAll) order.isInLine = false
     return this.#cluster.ask(async ({ writer, jobFirings }) => {
-      if (isWaitingOnly) return writer.submit('cancelWaiting', { job: job.name })
+      if (isWaitingOnly) return writer.submit('cancelWaiting', { job: job.name, isDeferred })
       if (!isForAll) await jobFirings.recall(job, order.id)
       return writer.submit(kind, content)
     })

@@ -15,6 +15,9 @@ export interface Order {
   keying: Keying | undefined
   /** Whether it was due at once, has not started, and was not brought back by a request. */
   isInLine: boolean
+  isDeferred: boolean
+  /** Set for a debounced job from its start to its end. */
+  debounced?: 'started' | 'superseded' | undefined
   run: number
   result?: string
 }
@@ -32,21 +35,38 @@ export class OrderModel {
   apply(state: State, { kind, content }: Command, result: number): void {
     const isOwn = 'job' in content && content.job === jobs.order
     if (kind === 'start' && result > 0) this.#start(state, content as Content<'start'>)
+    else if (kind === 'start') this.#replace(state, content as Content<'start'>)
+    else if (kind === 'due' && result > 0) this.#becomeDue(content as Content<'due'>)
     else if (kind === 'end' && result > 0) this.#end(state, content as Content<'end'>)
     else if (isOwn && (kind === 'call' || kind === 'callKeyed'))
-      this.#enqueue(content as Content<'callKeyed'>, result)
+      this.#enqueue(state, content as Content<'callKeyed'>, result)
     else if (isOwn && ['cancel', 'cancelWaiting', 'retry'].includes(kind))
-      this.#change(kind, content as Content<'cancel'>, result)
+      this.#change(kind, content as Content<'cancel'> & Content<'cancelWaiting'>, result)
   }
 
-  #enqueue({ key, payload, priority, at, keying }: Content<'callKeyed'>, result: number): void {
+  #enqueue(state: State, content: Content<'callKeyed'>, result: number): void {
+    const { key, payload, priority, at, keying } = content
     if (result === 0 || this.#orders.has(result)) return
     const holder = keying && this.#orders.values().find((one) => one.keying?.key === keying.key)
     this.#world.check((holder?.id ?? 0) === Math.max(-result, 0), 'a key has one holder', key)
     if (holder?.keying!.mode === 'debounce') holder.payload = payload
     if (result < 0) return
     const order = { id: result, key, payload, priority, keying, isInLine: at === 0, run: 0 }
-    this.#orders.set(result, { ...order, status: 'open' })
+    for (const one of keying?.mode === 'debounce' ? this.#orders.values() : [])
+      one.debounced &&= 'superseded'
+    this.#orders.set(result, { ...order, isDeferred: at > state.at, status: 'open' })
+  }
+
+  #becomeDue({ firing }: Content<'due'>): void {
+    const order = this.#orders.get(firing)
+    if (order !== undefined) order.isDeferred = false
+  }
+
+  /** A superseded job is cancelled instead of started. */
+  #replace({ blocks, leases }: State, { run }: Content<'start'>): void {
+    const order = this.#orders.values().find((one) => one.run === run)
+    if (order?.debounced !== 'superseded' || leases.open.has(run)) return
+    if (blocks.outcomes.get(order.id)?.phase === 'replaced') order.status = 'cancelled'
   }
 
   #start({ leases }: State, { run }: Content<'start'>): void {
@@ -61,6 +81,8 @@ export class OrderModel {
     // A block whose row is lost holds up no others.
     if (order.isInLine && !this.#world.faults.has('lost rows'))
       check(!this.#orders.values().some(isOlder), 'no job overtakes an older one')
+    check(order.debounced !== 'superseded', 'no debounced job starts after a newer one has come')
+    if (order.keying?.mode === 'debounce') order.debounced = 'started'
     if (order.keying?.mode !== 'unfinished') order.keying = undefined
     Object.assign(order, { status: 'running', isInLine: false, run })
   }
@@ -71,22 +93,29 @@ export class OrderModel {
     if (ending === 'succeeded') Object.assign(order, { status: 'succeeded', result: text })
     else if (order.status === 'stopping') order.status = 'cancelled'
     else order.status = leases.dead.has(run) ? 'dead' : 'open'
-    if (order.status !== 'open') order.keying = undefined
+    if (order.status !== 'open') order.keying = order.debounced = undefined
   }
 
-  #change(kind: string, content: Content<'cancel'>, result: number): void {
+  #change(
+    kind: string,
+    content: Content<'cancel'> & Content<'cancelWaiting'>,
+    result: number,
+  ): void {
     const firing = kind === 'cancelWaiting' ? 0 : content.firing
     // A command for one firing does nothing while that is in a block.
     if (firing !== 0 && result === 0) return
     const unended = kind === 'cancel' ? ['open', 'running', 'stopping', 'dead'] : ['open']
     const statuses = kind === 'retry' || content.isDeadOnly ? ['dead'] : unended
-    const isMeant = ({ id, status }: Order) => (firing || id) === id && statuses.includes(status)
+    const isMeant = ({ id, status, isDeferred }: Order): boolean =>
+      (firing || id) === id &&
+      statuses.includes(status) &&
+      (kind !== 'cancelWaiting' || isDeferred === content.isDeferred)
     const orders = this.#orders.values().filter(isMeant).toArray()
     this.#world.check(orders.length === result, 'a command counts its firings', kind)
     for (const order of orders) {
       const isRunning = order.status === 'running' || order.status === 'stopping'
       order.status = kind === 'retry' ? 'open' : isRunning ? 'stopping' : 'cancelled'
-      order.keying = undefined
+      order.keying = order.debounced = undefined
     }
   }
 }

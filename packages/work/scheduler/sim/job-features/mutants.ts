@@ -6,7 +6,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'debounce-keeps-payload': ['scheduler/src/core/keyed-calls', '    replaceContent(state, firing, content)\n', ''],
   'debounce-without-end': ['scheduler/src/core/keyed-calls', 'Math.min(at, holder.latestAt)', 'at'],
   'joined-id-forgotten': ['scheduler/src/core/keyed-calls', '  state.recentCalls.set(name, holder.firing)\n', ''],
-  'start-keeps-key': ['scheduler/src/core/apply', "holderOf(run.firing)?.mode !== 'unfinished'", 'false'],
+  'start-keeps-key': ['scheduler/src/core/apply', "holder.phase = 'started'", ';'],
   'snapshot-forgets-keys': ['scheduler/src/core/snapshot-sections', '  keys: keySection,\n', ''],
   'keys-stay-spread': ['scheduler/src/server/keyed-enqueues', 'state.partition !== undefined && (job', 'false && (job'],
   'schedule-overlaps': ['scheduler/src/core/catch-up', 'hasUnfinishedFiring || ', ''],

@@ -176,7 +176,7 @@ export interface Jobs {
    */
   readonly cancel: (
     job: JobName,
-    firings: FiringName | { readonly status: 'waiting' | 'dead' | 'all' },
+    firings: FiringName | { readonly status: 'deferred' | 'waiting' | 'dead' | 'all' },
   ) => Promise<number | undefined>
   /** Gives one dead firing, or all, new attempts with the same keys. Returns how many they were. */
   readonly retry: (

@@ -111,7 +111,9 @@ function buildCancel(firings: Parameters<Jobs['cancel']>[1]): Change {
   if (names === 'key' && 'key' in firings) return { kind: 'cancelKey', key: checkKey(firings.key) }
   if (names === 'status' && 'status' in firings && firingSelections.includes(firings.status))
     return { kind: 'cancelMany', selection: firings.status, lastNumbers: undefined }
-  throw badOption("cancel() needs an id, { key }, or { status } with 'waiting', 'dead' or 'all'")
+  throw badOption(
+    "cancel() needs an id, { key }, or { status } with 'deferred', 'waiting', 'dead' or 'all'",
+  )
 }
 
 function buildRetry(firings: Parameters<Jobs['retry']>[1]): Change {

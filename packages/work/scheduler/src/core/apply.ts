@@ -45,7 +45,7 @@ import { addSignalId, extend, hasSignal } from './history.ts'
 import { failureOf } from './follow-ups.ts'
 import { jobStatusOf } from './job-status.ts'
 import { callKeyed, useKeys } from './keyed-calls.ts'
-import { holderOf, releaseKey } from './keys.ts'
+import { holderOf } from './keys.ts'
 import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { adoptLayout, identify } from './partitions/transitions.ts'
@@ -56,7 +56,7 @@ import { storeClaims } from './permits/transitions.ts'
 import { reportMissedTimes, reportScheduledStart } from './report-sources.ts'
 import { retryPolicyOf } from './retry-policy.ts'
 import { stage, unstage } from '../histories/core/staging.ts'
-import type { Ending, Firing, Job, ShardRun, State } from './state.ts'
+import { keyOf, type Ending, type Firing, type Job, type ShardRun, type State } from './state.ts'
 
 const maxStoredAttempts = 10
 /**
@@ -208,19 +208,22 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     )
   },
 
-  cancelWaiting(state, { job }) {
+  cancelWaiting(state, { job, isDeferred }) {
+    const status = isDeferred ? 'deferred' : 'waiting'
     const firings = firingsOf(state, { job, firing: 0 }).filter(
-      (one) => ['deferred', 'waiting'].includes(jobStatusOf(one)!) && failureOf(one) === undefined,
+      (one) => jobStatusOf(one) === status && failureOf(one) === undefined,
     )
-    const packedCount = cancelBlocks(state, job, ['deferred', 'waiting'])
+    const packedCount = cancelBlocks(state, job, [status])
     cancelAll(state, firings, 'cancelled')
-    return firings.length + packedCount + cancelStubs(state, state.jobs.get(job))
+    return firings.length + packedCount + (isDeferred ? cancelStubs(state, state.jobs.get(job)) : 0)
   },
 
   retry(state, content) {
     const firings = firingsOf(state, content).filter(({ phase }) => phase === 'dead')
     for (const firing of firings) fire(state, firing, true)
-    return firings.length + (content.firing === 0 ? retryBlocks(state, content.job) : 0)
+    const packedCount = content.firing === 0 ? retryBlocks(state, content.job) : 0
+    cancelFailureCalls(state, content.job, firings, packedCount > 0)
+    return firings.length + packedCount
   },
 
   split(state, { run: id, homes }) {
@@ -243,6 +246,13 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const { leases } = state
     const run = leases.open.get(id)
     if (run === undefined || run.phase === 'leased' || token <= leases.lastToken) return 0
+    const holder = holderOf(run.firing)
+    if (holder?.phase === 'superseded') {
+      // Another attempt could overwrite what the newer payload has written.
+      cancelAll(state, [run.firing], 'replaced')
+      return 0
+    }
+    if (holder !== undefined) holder.phase = 'started'
     leases.lastToken = token - 1
     const dueMs = state.steadyMs + retryPolicyOf(run.firing).timeoutMs
     leases.lease(run, { consumer: worker, dueMs, graceMs: silenceMs })
@@ -251,8 +261,6 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const earlier = run.attempts
     run.attempts =
       earlier.length === 0 ? [attempt] : earlier.slice(1 - maxStoredAttempts).concat([attempt])
-    const { job, id: firing } = run.firing
-    if (holderOf(run.firing)?.mode !== 'unfinished') releaseKey(state, job, firing)
     state.notifyRun(run)
     return 1
   },
@@ -362,6 +370,27 @@ const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {
 /** @param name the key under which the enqueue id is remembered. */
 function enqueue(state: State, name: string, content: Content<'call'>): number {
   return mayCreate(state, content.job, content.key) ? addCall(state, name, content) : 0
+}
+
+/**
+ * Cancels the waiting calls of `onFailure` for retried firings, which may succeed before the call.
+ *
+ * @param isForAll is true if firings in blocks were retried, whose ids are not in memory.
+ */
+function cancelFailureCalls(
+  state: State,
+  job: string,
+  retried: readonly Firing[],
+  isForAll: boolean,
+): void {
+  if (state.jobs.get(job)?.policy.hasOnFailure !== true) return
+  const ids = new Set(retried.map(keyOf))
+  const calls = firingsOf(state, { job, firing: 0 }).filter((one) => {
+    const failure = failureOf(one)
+    if (failure === undefined || jobStatusOf(one) !== 'waiting') return false
+    return isForAll || ids.has(failure.id)
+  })
+  cancelAll(state, calls, 'cancelled')
 }
 
 function markJobChanged(state: State, job: Job): number {

@@ -49,7 +49,7 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
     priority: 9,
   }
   siblings.apply('callKeyed', { ...call, keying: { key: 'u', mode: 'debounce', maxDelayMs: 5 } })
-  siblings.apply('cancelWaiting', { job: 'a' })
+  siblings.apply('cancelWaiting', { job: 'a', isDeferred: true })
   siblings.apply('holdLimits', { holder: 'h', limits: ['b'] })
   siblings.apply('useQuota', {
     limit: { name: 'b' },

@@ -140,7 +140,7 @@ const fields = {
   useKeys: struct({ job: text }),
   callKeyed: struct({ ...callFields, keying }),
   /** Cancels the firings of a job that are deferred or waiting, but no call of `onFailure`. */
-  cancelWaiting: struct({ job: text }),
+  cancelWaiting: struct({ job: text, isDeferred: flag }),
   holdLimits: holderFields,
   useQuota: quotaUseFields,
   pruneQuotas: struct({}),

@@ -301,7 +301,7 @@ function enqueueForSchedule(state: State, firing: Firing): void {
   const enqueued = makeFiring(++state.lastFiringId, job, 'call', scheduledAt, content)
   const holder = { firing: enqueued.id, id: content.key, latestAt: 0, revision: 0 }
   job.keys ??= new KeyTable()
-  job.keys.add({ ...holder, key: schedule.name, mode: 'unfinished' })
+  job.keys.add({ ...holder, key: schedule.name, mode: 'unfinished', phase: 'waiting' })
   schedule.hasUnfinishedFiring = true
   state.recentCalls.set(callName(job.name, content.key), enqueued.id)
   fire(state, addOpenFiring(state, enqueued), true)

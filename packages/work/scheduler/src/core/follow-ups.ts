@@ -18,6 +18,7 @@ export interface Failure {
 const maxKeyLength = 1000
 /** It is among the trace headers of a firing that calls `onFailure`. @format */
 const failureHeader = 'settee-failure'
+const failureSuffix = '/onFailure'
 
 export function buildFollowUp(previous: Firing, job: Job): FiringContent {
   const key = `${previous.job.name}/${keyOf(previous)}`
@@ -35,13 +36,18 @@ export function buildFailureCall(dead: Firing): FiringContent {
   const id = keyOf(dead)
   const reason = stripLog(runs.find(({ phase }) => phase === 'dead')!.attempts.at(-1)?.reason ?? '')
   const headers = { ...readHeaders(trace), [failureHeader]: { id, reason } }
-  return { key: `${id}/onFailure`, priority, payload, results, trace: JSON.stringify(headers) }
+  return { key: id + failureSuffix, priority, payload, results, trace: JSON.stringify(headers) }
 }
 
 /** Returns undefined unless the firing calls `onFailure` instead of the handler. */
 export function failureOf({ cause, trace }: Firing): Failure | undefined {
   if (cause !== 'step' || !trace.includes(`"${failureHeader}":`)) return undefined
   return readHeaders(trace)[failureHeader] as Failure | undefined
+}
+
+/** An ended firing has no trace headers any more, so only its id tells. */
+export function wasFailureCall({ cause, key }: Firing): boolean {
+  return cause === 'step' && key.endsWith(failureSuffix)
 }
 
 /** The enqueue that a firing of a schedule stands for; see server/schedules.ts. */

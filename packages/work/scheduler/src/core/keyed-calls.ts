@@ -21,6 +21,7 @@ export function findHolder(
   { key, mode }: Content<'callKeyed'>['keying'],
 ): Holder | undefined {
   const holder = keys?.byKey.get(key)
+  if (holder?.phase === 'started' && holder.mode !== 'unfinished') return undefined
   return mode === 'unfinished' || mode === holder?.mode ? holder : undefined
 }
 
@@ -40,7 +41,7 @@ export function callKeyed(state: State, content: Content<'callKeyed'>): number {
     const { key, mode, maxDelayMs } = keying
     const [firing, latestAt] = [state.lastFiringId + 1, Math.max(state.at + maxDelayMs, at)]
     job.keys ??= new KeyTable()
-    job.keys.add({ key, mode, firing, id, latestAt, revision: 0 })
+    job.keys.add({ key, mode, firing, id, latestAt, revision: 0, phase: 'waiting' })
     return addCall(state, name, content)
   }
   if (keying.mode === 'debounce') {

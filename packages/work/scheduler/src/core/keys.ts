@@ -5,7 +5,7 @@
 import { list, oneOf, struct, text, uint, type ValueOf } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { keyModes } from '../protocol/keys.ts'
-import { KeyTable, type Holder } from './key-table.ts'
+import { holderPhases, KeyTable, type Holder } from './key-table.ts'
 import type { Firing, Job, State } from './state.ts'
 
 export function holderOf({ job, id }: Pick<Firing, 'job' | 'id'>): Holder | undefined {
@@ -17,6 +17,7 @@ export function releaseKey(state: State, job: Job, firing: number): void {
   const holder = job.keys?.byFiring.get(firing)
   if (holder === undefined) return
   job.keys!.byFiring.delete(firing)
+  if (holder.phase === 'superseded') return
   job.keys!.byKey.delete(holder.key)
   const schedule = findSchedule(state, holder)
   if (schedule === undefined) return
@@ -35,6 +36,7 @@ function findSchedule({ jobs }: State, { key, mode }: Holder): Job | undefined {
 // prettier-ignore
 const holderField = struct<Holder>({
   key: text, mode: oneOf(keyModes), firing: uint, id: text, latestAt: uint, revision: uint,
+  phase: oneOf(holderPhases),
 })
 const tables = list(struct({ job: text, holders: list(holderField) }))
 
@@ -43,7 +45,7 @@ export const keySection = {
   write(writer: ByteWriter, { jobs }: State): void {
     const stored: ValueOf<typeof tables>[number][] = []
     for (const { name, keys } of jobs.values())
-      if (keys !== undefined) stored.push({ job: name, holders: [...keys.byKey.values()] })
+      if (keys !== undefined) stored.push({ job: name, holders: [...keys.byFiring.values()] })
     tables.write(writer, stored)
   },
   read(reader: ByteReader, state: State): void {

@@ -43,7 +43,7 @@ const scheduleFields = { key: text, options: text, payload: text }
 const scheduleView = struct({ ...scheduleFields, nextAt: uint, isPaused: flag })
 export type ScheduleView = ValueOf<typeof scheduleView>
 
-export const firingSelections = ['all', 'waiting', 'dead'] as const
+export const firingSelections = ['all', 'waiting', 'dead', 'deferred'] as const
 
 export type Change =
   | { readonly kind: 'cancel' | 'retry'; readonly id: string }

@@ -24,7 +24,8 @@ type BulkChange = Extract<Change, { kind: 'cancelMany' }> | { readonly kind: 're
 const statusesBySelection: Readonly<Record<string, readonly JobStatus[]>> = {
   // In the order in which a firing passes them, so that none slips through.
   all: ['deferred', 'waiting', 'running', 'dead'],
-  waiting: ['deferred', 'waiting'],
+  deferred: ['deferred'],
+  waiting: ['waiting'],
   dead: ['dead'],
 }
 const pageLength = 1000
@@ -98,10 +99,10 @@ export class JobChanges {
     const { selection, lastNumbers } = change
     if (lastNumbers !== undefined)
       return this.#cancelUpTo(job, selection, lastNumbers[state.partition?.index ?? 0] ?? 0)
-    if (selection !== 'waiting')
+    if (reachesFailureCalls(selection))
       return writer.submit('cancel', { job: name, firing: 0, isDeadOnly: selection === 'dead' })
     requireFormat('cancelling all waiting firings')
-    return writer.submit('cancelWaiting', { job: name })
+    return writer.submit('cancelWaiting', { job: name, isDeferred: selection === 'deferred' })
   }
 
   /** Whether a cancellation that is in progress may still reach this firing. */
@@ -112,7 +113,7 @@ export class JobChanges {
   async #cancelUpTo(job: Job, selection: string, lastNumber: number): Promise<number> {
     const cancellation = { job, lastNumber }
     const isSelected = (one: Firing): boolean =>
-      one.id <= lastNumber && (selection !== 'waiting' || failureOf(one) === undefined)
+      one.id <= lastNumber && (reachesFailureCalls(selection) || failureOf(one) === undefined)
     let count = 0
     this.#cancellations.add(cancellation)
     try {
@@ -160,4 +161,8 @@ export class JobChanges {
       throw jobError('SETTEE_JOB_BUSY', error.message)
     }
   }
+}
+
+function reachesFailureCalls(selection: string): boolean {
+  return selection === 'all' || selection === 'dead'
 }

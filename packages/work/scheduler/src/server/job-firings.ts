@@ -3,6 +3,7 @@ import { statusOfKind } from '../core/blocks/block.ts'
 import { keepsOutcome } from '../core/blocks/outcomes.ts'
 import { findOrdinaryStub, idOfCall } from '../core/call-ids.ts'
 import { endedFiringsOf } from '../core/ended-lists.ts'
+import { wasFailureCall } from '../core/follow-ups.ts'
 import { jobStatusOf } from '../core/job-status.ts'
 import { isOpen, type Firing, type Job, type State } from '../core/state.ts'
 import type { JobStatus } from '../protocol/job-client.ts'
@@ -108,10 +109,12 @@ export class JobFirings {
     return [...page, ...(await this.list(job, status, ids.at(-1)!, limit - page.length))]
   }
 
-  /** The ended firings that only the job's list has, such as those of its schedule. */
+  /** The ended firings that only the job's list has, such as those of its schedule, without calls of `onFailure`. */
   #listOtherEnded(job: Job): Firing[] {
     const { state } = this.#scheduler
-    return endedFiringsOf(state, job).filter((firing) => !keepsOutcome(state, firing))
+    return endedFiringsOf(state, job).filter(
+      (one) => !keepsOutcome(state, one) && !wasFailureCall(one),
+    )
   }
 
   /** Earlier releases have evicted delayed jobs one by one. */

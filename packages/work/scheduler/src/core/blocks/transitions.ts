@@ -106,13 +106,16 @@ export function cancelBlocks(state: State, name: string, statuses: readonly JobS
   const own = job && state.blocks.byJob.get(job)
   const found = own?.filter(({ kind }) => statuses.includes(statusOfKind[kind]))
   let count = 0
-  for (const block of found ?? []) count += discard(state, block)
-  if (count === 0) return 0
-  // A dead firing has no key.
-  for (const id of statuses.includes('waiting') ? (job!.keys?.byFiring.keys() ?? []) : [])
-    if (!state.firings.has(id)) releaseKey(state, job!, id)
-  state.notify('onBlocks', job!, count)
+  for (const block of found ?? []) {
+    if (job!.keys?.byFiring.size) releaseKeys(state, block)
+    count += discard(state, block)
+  }
+  if (count > 0) state.notify('onBlocks', job!, count)
   return count
+}
+
+function releaseKeys(state: State, block: Block): void {
+  for (const id of listIds(block)) releaseKey(state, block.job, id)
 }
 
 /** Makes the dead firings of the job's blocks due, and counts them. */
@@ -130,7 +133,7 @@ export function retryBlocks(state: State, name: string): number {
 export function dropBlock(state: State, { write }: Content<'dropBlock'>): number {
   const block = state.blocks.byWrite.get(write)
   if (block === undefined || isEndedKind(block.kind)) return 0
-  for (const id of listIds(block)) releaseKey(state, block.job, id)
+  releaseKeys(state, block)
   discard(state, block)
   removeBlock(state, block)
   activateQueued(state, block.job)

@@ -234,7 +234,9 @@ describe('waiting firings', () => {
       { count: 1 },
     )
     cluster.onTable = () => Promise.reject(new Error('it is away'))
-    assert.equal(await cluster.scheduler.writer.submit('cancelWaiting', { job: 'mail' }), 99)
+    const cancel = (isDeferred: boolean) =>
+      cluster.scheduler.writer.submit('cancelWaiting', { job: 'mail', isDeferred })
+    assert.deepEqual([await cancel(true), job().keys!.byKey.size, await cancel(false)], [0, 99, 99])
     assert.deepEqual([count(), job().keys!.byKey.size], [{ ...none, cancelled: 100 }, 0])
     cluster.onTable = undefined
     await restart()
