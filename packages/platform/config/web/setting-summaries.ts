@@ -22,6 +22,8 @@ const chineseSummaries = {
     '调用方给出或处理函数派生的任务、信号和请求 ID 被记住的时长。修改只影响新的 ID。',
   'setting.job.max-evicted':
     '在表中等待的触发数量上限；每个约占 60 字节内存，快照期间约 100 字节。',
+  'setting.job.max-ended-size':
+    '表中已结束的触发及其结果的总大小上限。超出后，最早的触发不等 --job.id-retention 到期就会被删除。',
   'setting.job.max-history-size':
     '内存中未结束工作流的历史总大小上限。达到四分之三时拒绝启动；清理操作可以再多用四分之一。',
   'setting.job.max-remembered':
