@@ -3,7 +3,12 @@ import { test, type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { createManualClock, processLogger, Secret, systemRandom } from '@settee/kit'
 import { jobError } from '../errors.ts'
-import { maxPayloadBytes, maxResultBytesOf, maxShards } from '../protocol/worker-api.ts'
+import {
+  maxPayloadBytes,
+  maxResultBytesOf,
+  maxShards,
+  maxSmallPayloadBytes,
+} from '../protocol/worker-api.ts'
 import type { WorkerApi, Assignments, Report } from '../protocol/worker-api.ts'
 import { createRefusal, isRefusal } from '../protocol/refusals.ts'
 import { createListener, type ListenerHandlers } from '../server/listener.ts'
@@ -92,7 +97,7 @@ test('a request that cannot be encoded fails immediately, without affecting othe
       notes: [{ ...note, lines: Array.from({ length }, () => ({ at: 1, text })) }],
     })
   await assert.rejects(link.enqueue({ ...call, at: -1 }), { code: 'SETTEE_JOB_BAD_OPTION' })
-  await assert.rejects(reportOf(1000, 'x'.repeat(9000)), { code: 'SETTEE_JOB_TOO_LARGE' })
+  await assert.rejects(reportOf(1000, 'x'.repeat(11_000)), { code: 'SETTEE_JOB_TOO_LARGE' })
   await assert.rejects(reportOf(1001, ''), { code: 'SETTEE_JOB_REFUSED' })
   await link.enqueue(call)
   assert.deepEqual(seen, [call])
@@ -116,7 +121,7 @@ test('a request is retried only after a temporary refusal', async (t) => {
 test('worker requests bypass a full window, and a close distinguishes sent from unsent requests', async (t) => {
   const { link } = await openListener(t, { enqueue: never })
   await link.join(profile)
-  const large = { ...call, payload: largest.payload }
+  const large = { ...call, payload: 'p'.repeat(maxSmallPayloadBytes) }
   const codes = Array.from({ length: 65 }, () =>
     link.enqueue(large).catch(({ code }: { code: string }) => code),
   )
