@@ -37,6 +37,8 @@ const firingStatuses = statuses.filter((one) => !['blocked', 'paused', 'idle'].i
 
 /** These have a tab even while no firing has them. */
 const usualStatuses: readonly string[] = ['dead', 'running', 'waiting', 'succeeded']
+/** The scheduler sets these itself on the job that stands for an application's schedule. */
+const internalScheduleOptions: readonly string[] = ['overlap', 'window', 'next', 'handler']
 const jobPattern = '/jobs/:job'
 
 interface JobProps {
@@ -82,7 +84,7 @@ export function JobPage({ fields: { job = '', span, only } }: PageProps): ReactN
                     <NextTimes {...view} />
                   </Panel>
                 </div>
-                <Workers app={view.app} />
+                {view.features?.scheduleOf ? null : <Workers app={view.app} />}
               </>
             )}
           </>
@@ -304,7 +306,10 @@ function useColumns(now: number): readonly Column<FiringView>[] {
 
 function Options({ view }: JobProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const shownOptions = view.options.filter(({ value, inCode }) => value !== '' || inCode !== null)
+  const hiddenNames = view.features?.scheduleOf ? internalScheduleOptions : []
+  const shownOptions = view.options.filter(
+    ({ name, value, inCode }) => !hiddenNames.includes(name) && (value !== '' || inCode !== null),
+  )
   return (
     <Panel title={t('options')}>
       <Facts

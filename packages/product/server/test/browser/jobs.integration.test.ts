@@ -68,7 +68,7 @@ test('a run is shown live, its failure on the timeline, and the next times of a 
   await page.locator('.job-track').getByText('×').click()
   await act('Retry')
   await act('Stop')
-  await see('an operator cancelled it')
+  await see('an operator or an application cancelled it')
 
   await page.goto(`${url}/#/jobs/settle`)
   browser.expectFailures = true
@@ -107,5 +107,16 @@ test('a run is shown live, its failure on the timeline, and the next times of a 
   await page.getByRole('link', { name: 'Dead 3' }).waitFor()
   await page.getByRole('link', { name: 'Done 0' }).click()
   await page.getByRole('link', { name: /^#/ }).first().waitFor({ state: 'detached' })
+
+  // A schedule that an application has created needs no worker, and has only the caller's options.
+  const workers = page.getByRole('heading', { name: 'Workers' })
+  await workers.waitFor()
+  await jobs(mailer.context).upsertSchedule('mail', 'ada', { cron: '0 3 1 1 *', count: 2 })
+  await page.getByRole('link', { name: 'Schedules that applications have created: 1' }).waitFor()
+  await page.goto(`${url}/#/jobs/schedule:mail:ada`)
+  await see('This schedule enqueues the job mail, for the key ada.')
+  await see('0 3 1 1 *')
+  assert.equal(await workers.count(), 0)
+  assert.equal(await page.getByText(/^(overlap|window|next|handler)$/).count(), 0)
   assert.deepEqual(browser.complaints, [])
 })
