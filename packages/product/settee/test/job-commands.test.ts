@@ -63,6 +63,15 @@ test('a log is followed through the attempts of a run, to its end', async (t) =>
   )
 })
 
+test('the list of firings has the id of each, and a long id leaves the time whole', async () => {
+  await run('job add ship --app shop --by=ada')
+  await run('job run ship --id order-7 --by=ada')
+  assert.match(await run('job firings ship'), /duration +id\n[^]* order-7$/im)
+  await run(`job run ship --id ${'x'.repeat(200)} --by=ada`)
+  const table = await run('job firings ship')
+  assert.match(table, / \d\d:\d\d:\d\d +operator .* x+…$/m)
+})
+
 test('resume names the time that it drops, and so does the change log', async () => {
   await run('job add once --app bank --at 2020-01-01T00:00Z --paused --by=ada')
   assert.match(await run('job resume once --drop --by=ada'), /Dropped the time 2020-01-01T00:00/)

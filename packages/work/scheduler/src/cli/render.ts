@@ -115,6 +115,7 @@ export function renderFirings(firings: readonly FiringView[]): string {
       state: describeOutcome,
       delay: (one) => formatAge(one.delayMs),
       duration: (one) => (one.startedAt === null ? null : formatAge(one.durationMs)),
+      id: (one) => one.key,
     },
     empty: 'No firings.',
     footnote: ({ id, why }) => why && `${id}: ${why.message}`,
