@@ -7,6 +7,7 @@ import { schedule } from '@settee/scheduler/internal'
 import type {
   BatchOptions,
   DeclaredOptions,
+  OptionName,
   HandlerFor,
   Job as JobDefinition,
 } from '@settee/scheduler/internal'
@@ -87,9 +88,10 @@ export function Job<
   Payload = void,
   Result = unknown,
   Batch extends BatchOptions | undefined = undefined,
+  Given extends OptionName = OptionName,
 >(
   jobOrName: JobDefinition<Payload, Result> | string,
-  options?: DeclaredOptions<Payload, Batch, string>,
+  options?: DeclaredOptions<Payload, Batch, Given, string>,
 ): TypedMethodDecorator<HandlerFor<Payload, Result, Batch>> {
   if (typeof jobOrName !== 'string') checkDefinition('@Job()', 'job() or a name', jobOrName)
   return decorateHandler('@Job', options, (handle, resolved) =>

@@ -52,18 +52,22 @@ export interface ScheduleOptions<Payload = void> extends Omit<JobOptions, 'next'
     | FromContext<FailureHandler<NoInfer<Payload>>>
 }
 
-/** Nobody else supplies the payload of a scheduled firing. */
-type PayloadRule<Payload> = undefined extends Payload
+/** Nobody else supplies the payload of a scheduled firing. `Given` names the options that are written. */
+type PayloadRule<Payload, Given> = 'payload' extends Given
   ? unknown
-  : | { readonly payload: Payload }
-    | Partial<Record<'cron' | 'fixedRateMs' | 'fixedDelayMs' | 'at', never>>
+  : [Given & ('cron' | 'fixedRateMs' | 'fixedDelayMs' | 'at')] extends [never]
+    ? unknown
+    : undefined extends Payload
+      ? unknown
+      : { readonly payload: Payload }
+
+export type OptionName = keyof ScheduleOptions | 'batch'
 
 /** With the option `batch`, the handler takes an array of runs. */
-export type DeclaredOptions<Payload, Batch, Name = never> = Omit<
+export type DeclaredOptions<Payload, Batch, Given extends OptionName, Name = never> = Omit<
   ScheduleOptions<Payload>,
   'onFailure'
-> &
-  NoInfer<PayloadRule<Payload>> & {
+> & { readonly [Option in Given]?: unknown } & NoInfer<PayloadRule<Payload, Given>> & {
     readonly batch?: Batch
     readonly onFailure?: ScheduleOptions<NoInfer<Payload>>['onFailure'] | Name
   }
@@ -100,9 +104,10 @@ export function schedule<
   Payload = void,
   Result = unknown,
   Batch extends BatchOptions | undefined = undefined,
+  Given extends OptionName = OptionName,
 >(
   jobOrName: Job<Payload, Result> | string,
-  options: DeclaredOptions<Payload, Batch>,
+  options: DeclaredOptions<Payload, Batch, Given>,
   handler: HandlerFor<Payload, Result, Batch> | FromContext<HandlerFor<Payload, Result, Batch>>,
 ): Module {
   const job = jobOf<unknown>(jobOrName)

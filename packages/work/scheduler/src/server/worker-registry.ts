@@ -430,10 +430,13 @@ export class WorkerRegistry {
   }
 }
 
-/** A worker of 0.4.0 sends a result only for a follow-up job, which must not look like `undefined`. */
+/**
+ * A worker of 0.4.0 sends a result only for a follow-up job, which must not look like `undefined`.
+ * A new leader may get a report before it knows the worker's profile.
+ */
 function markLostResult({ profile }: Member, { firing }: ShardRun, outcome: Outcome): Outcome {
-  if (profile?.readsDetails || outcome.kind !== 'succeeded' || firing.job.policy.next.length > 0)
-    return outcome
+  if (profile === undefined || profile.readsDetails) return outcome
+  if (outcome.kind !== 'succeeded' || firing.job.policy.next.length > 0) return outcome
   if (buildDetails(firing, false)?.keepsResult !== true) return outcome
   return { ...outcome, text: `${unstoredMark}its worker does not report results` }
 }
