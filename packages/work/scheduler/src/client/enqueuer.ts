@@ -2,11 +2,12 @@
 import { randomBytes } from 'node:crypto'
 import type { AppContext } from '@settee/boot/internal'
 import { currentContext, idConflict, identifyEffect, isSetteeError } from '@settee/kit/internal'
-import { SetteeError, trackWork } from '@settee/kit/internal'
+import { findRepeatableAttempt, SetteeError, trackWork } from '@settee/kit/internal'
 import type { Effect, RequestContext } from '@settee/kit/internal'
 import { instantOf } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'
+import { jobClientExchanges } from '../protocol/job-client.ts'
 import { managerOf, parseJobName } from '../protocol/job-name.ts'
 import { stampOf } from '../protocol/stamp.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
@@ -30,8 +31,11 @@ export interface EnqueueTransport {
 
 /** An enqueue that has been checked, except against the schema of its job. */
 interface Draft {
-  readonly call: Call
+  /** Its id changes when it replaces a cancelled firing. */
+  call: Call
   readonly effect: Effect | undefined
+  /** Whether the id is derived, in an attempt that has called `cancel` for this job. */
+  readonly followsCancel: boolean
   readonly span: RequestContext['span']
 }
 
@@ -50,6 +54,7 @@ export class Enqueuer {
   readonly #ctx: AppContext
   readonly #link: ReturnType<typeof linkOf>
   readonly #idPrefix = `${randomBytes(9).toString('hex')}-`
+  readonly #cancelledJobsByAttempt = new WeakMap<object, Set<string>>()
   #count = 0
 
   constructor(ctx: AppContext) {
@@ -78,6 +83,18 @@ export class Enqueuer {
     return trackWork('an enqueue of jobs', this.#enqueueMany(job, items, context), context)
   }
 
+  /** Records that the running attempt, if there is one, cancels firings of this job. */
+  noteCancel(job: string): void {
+    const attempt = findRepeatableAttempt(currentContext())
+    if (attempt !== undefined)
+      this.#cancelledJobsByAttempt.getOrInsertComputed(attempt, () => new Set()).add(job)
+  }
+
+  #hasCancelled(job: string, context: RequestContext): boolean {
+    const attempt = findRepeatableAttempt(context)
+    return attempt !== undefined && this.#cancelledJobsByAttempt.get(attempt)?.has(job) === true
+  }
+
   async #enqueue(
     transport: EnqueueTransport | undefined,
     jobOrName: Job<unknown> | string,
@@ -90,7 +107,9 @@ export class Enqueuer {
     try {
       if (job.schema !== undefined) await validatePayload(job, payload)
       const call = transport ? await transport.prepare(draft.call, payload) : draft.call
-      const result = await this.#send(call, draft.effect, context, transport)
+      const result = await (draft.followsCancel
+        ? this.#sendAfterCancel(draft, context)
+        : this.#send(call, draft.effect, context, transport))
       draft.span?.end()
       return result
     } catch (cause) {
@@ -138,10 +157,12 @@ export class Enqueuer {
   ): Promise<{ readonly cause: unknown } | undefined> {
     let failure: { readonly cause: unknown } | undefined
     const send = async (index: number): Promise<void> => {
-      const { call, effect, span } = drafts[index]!
+      const draft = drafts[index]!
       try {
-        results[index] = await this.#send(call, effect, context)
-        span?.end()
+        results[index] = await (draft.followsCancel
+          ? this.#sendAfterCancel(draft, context)
+          : this.#send(draft.call, draft.effect, context))
+        draft.span?.end()
       } catch (cause) {
         failure ??= { cause }
       }
@@ -185,10 +206,31 @@ export class Enqueuer {
       let call = buildCall(job, id, payload, options, span ? { ...context, span } : context)
       if (effect !== undefined) call = { ...call, stamp: stampOf(effect) }
       checkCall(call)
-      return { call, effect, span }
+      const followsCancel = effect?.isDerived === true && this.#hasCancelled(job, context)
+      return { call, effect, span, followsCancel }
     } catch (cause) {
       abandon({ effect, span }, cause)
       throw cause
+    }
+  }
+
+  /**
+   * The attempt may have cancelled what an earlier attempt enqueued with this id. Every attempt tries
+   * the same series of ids, so at most one of them has a firing that is not cancelled.
+   */
+  async #sendAfterCancel(draft: Draft, context: RequestContext): Promise<Enqueued> {
+    const { job, id } = draft.call
+    for (let ordinal = 2; ; ordinal++) {
+      const result = await this.#send(draft.call, draft.effect, context)
+      if (!result.isDuplicate) return result
+      const view = await this.#link.caller.bulk(
+        jobClientExchanges.status,
+        { job, id: result.id },
+        0,
+      )
+      if (view?.status !== 'cancelled' && !view?.isCancelling) return result
+      draft.call = { ...draft.call, id: `${id}.${ordinal}` }
+      draft.span?.set('job.key', draft.call.id)
     }
   }
 
@@ -221,7 +263,7 @@ export class Enqueuer {
   readonly #nextId = (): string => this.#idPrefix + this.#count++
 }
 
-function abandon({ effect, span }: Omit<Draft, 'call'>, cause: unknown): void {
+function abandon({ effect, span }: Pick<Draft, 'effect' | 'span'>, cause: unknown): void {
   effect?.release()
   span?.end(cause)
 }

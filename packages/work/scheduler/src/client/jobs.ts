@@ -80,7 +80,12 @@ function createJobs(ctx: AppContext, enqueuer: ReturnType<typeof jobClientOf>): 
     counts: async (job) => reader.counts(nameOf(job)),
     list: async (job, options) => (await reader.list(nameOf(job), options)) as never,
     listSchedules: async (job, page) => (await reader.listSchedules(nameOf(job), page)) as never,
-    cancel: (job, firings) => change(job, () => buildCancel(firings)),
+    cancel: (job, firings) =>
+      change(job, (name) => {
+        const request = buildCancel(firings)
+        enqueuer.noteCancel(name)
+        return request
+      }),
     retry: (job, firings) => change(job, () => buildRetry(firings)),
     pause: (job) => change(job, () => ({ kind: 'pause' })) as Promise<never>,
     resume: (job) => change(job, () => ({ kind: 'resume' })) as Promise<never>,

@@ -34,6 +34,7 @@ export const unstoredMark = '!'
 const firingView = struct({
   id: text, key: text, status: oneOf(jobStatuses), attempts: uint, scheduledAt: uint, endedAt: uint,
   done: uint, total: uint, error: text, payload: optional(payloadText), results: list(payloadText),
+  isCancelling: flag,
 })
 /** A firing has its `payload` while it is open, and `results` only in the response to `result`. */
 export type FiringView = ValueOf<typeof firingView>

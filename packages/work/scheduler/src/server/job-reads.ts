@@ -153,7 +153,9 @@ export class JobReads {
     const isOpen = status !== 'succeeded' && status !== 'cancelled'
     const payload = isOpen ? firing.payload || job.payload : undefined
     const key = holderOf(firing)?.key ?? ''
-    return { ...view, id: keyOf(firing), key, status, scheduledAt, endedAt, payload, results: [] }
+    const isCancelling = isOpen && firing.stop === 'cancelled'
+    const id = keyOf(firing)
+    return { ...view, id, key, status, isCancelling, scheduledAt, endedAt, payload, results: [] }
   }
 }
 
