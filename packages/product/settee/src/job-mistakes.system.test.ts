@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { hourMs, minuteMs, recording, start } from '../test/support/jobs.ts'
-import { retryAfter } from './index.ts'
+import { consume, defineSaga, defineWorkflow, orchestrate, producer, refuse } from './index.ts'
+import { retryAfter, sagas, schedule, topic, workflows, wrapHandlers } from './index.ts'
 
 suite('a repeated handler that cancels and enqueues', () => {
   /** Runs `work` in three attempts, a minute apart. */
@@ -71,4 +72,45 @@ suite('a repeated handler that cancels and enqueues', () => {
     assert.deepEqual(ids, [ids[0], ids[0], ids[0]])
     assert.partialDeepStrictEqual(await shop.counts('remind'), { deferred: 0, cancelled: 1 })
   })
+})
+
+suite('retryAfter and refuse that are returned', () => {
+  const orders = topic<number>('orders')
+  const enqueue = (shop) => shop.enqueue('pay')
+  const kinds = {
+    job: (handle) => [schedule('pay', {}, handle), enqueue],
+    batch: (handle) => [schedule('pay', { batch: { size: 2 } }, handle), enqueue],
+    consumer: (handle) => [
+      consume(orders, handle),
+      (shop) => producer(shop.app.context).send(orders, 1),
+    ],
+    saga(handle) {
+      const saga = defineSaga<number>('order').step('pay', { run: handle, compensate() {} })
+      return [orchestrate(saga), (shop) => sagas(shop.app.context).start(saga, 1)]
+    },
+    workflow(handle) {
+      const workflow = defineWorkflow('order', (flow, _: number) => flow.step('pay', handle))
+      return [orchestrate(workflow), (shop) => workflows(shop.app.context).start(workflow, 1)]
+    },
+  }
+  for (const [kind, define] of Object.entries(kinds)) {
+    for (const isWrapped of [false, true]) {
+      test(`count as thrown in a ${isWrapped ? 'wrapped ' : ''}${kind}`, async (t) => {
+        let count = 0
+        const codes: string[] = []
+        const [module, begin] = define(() =>
+          ++count === 1 ? Promise.resolve(retryAfter(10_000)) : refuse('no'),
+        )
+        const wrapper = wrapHandlers((_, next) => next().catch(({ code }) => codes.push(code)))
+        const shop = await start(t, module, ...(isWrapped ? [wrapper] : []))
+        await begin(shop)
+        await shop.advance(8000)
+        assert.equal(count, 1)
+        await shop.advance(20_000)
+        assert.equal(count, 2)
+        if (isWrapped) assert.deepEqual(codes, ['SETTEE_SAGA_RETRY_AFTER', 'SETTEE_SAGA_REFUSED'])
+        if (begin === enqueue) assert.equal((await shop.counts('pay')).dead, 1)
+      })
+    }
+  }
 })

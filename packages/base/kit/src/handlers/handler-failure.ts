@@ -56,6 +56,20 @@ export function retryAfter(ms: number, cause?: unknown): SetteeError {
   return handlerError('SETTEE_SAGA_RETRY_AFTER', `retry after ${retryAfterMs} ms`, options)
 }
 
+/**
+ * Passes on what a handler has returned, but throws the value of `refuse` or `retryAfter`, because
+ * `return` in place of `throw` must not make the work succeed. A plain result stays synchronous.
+ */
+export function throwReturnedFailure(returned: unknown): unknown {
+  const isPending = typeof (returned as PromiseLike<unknown> | undefined)?.then === 'function'
+  return isPending ? Promise.resolve(returned).then(throwIfFailure) : throwIfFailure(returned)
+}
+
+function throwIfFailure(result: unknown): unknown {
+  if (isSetteeError(result) && result.code in handlerErrors) throw result
+  return result
+}
+
 /** What a thrown value means for the retries of a handler. */
 export interface FailureVerdict {
   /** Whether a further attempt would not help. */

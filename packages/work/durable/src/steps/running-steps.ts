@@ -1,6 +1,6 @@
 /** Calls the steps and compensations of one attempt, and ends each of them exactly once. */
 import type { HandlerWrappers } from '@settee/boot/internal'
-import type { Clock, Tracer } from '@settee/kit/internal'
+import { throwReturnedFailure, type Clock, type Tracer } from '@settee/kit/internal'
 import type { Attempt } from '@settee/scheduler/internal/durable'
 import type { CallResult } from '../core/step-ending.ts'
 import type { StepDefaults } from '../definition/step-defaults.ts'
@@ -88,13 +88,13 @@ export class RunningSteps implements Calls {
 
   #invoke(step: RunningStep, call: StepCall): unknown {
     const { wrappers } = this.#environment
-    if (wrappers?.isEmpty !== false) return call.call(step)
+    if (wrappers?.isEmpty !== false) return throwReturnedFailure(call.call(step))
     const { id, attempt, isLastAttempt } = step
     const [name, payload] = [`${this.#owner.name}/${call.spanName}`, this.#owner.readInput()]
     // The attempt may have timed out while a wrapper was waiting.
     const work = (): unknown => {
       if (!this.#running.has(step)) throw this.#endedError(call)
-      return call.call(step)
+      return throwReturnedFailure(call.call(step))
     }
     return wrappers.run({ kind: 'step', name, id, attempt, isLastAttempt, payload }, work)
   }

@@ -17,7 +17,7 @@ import {
   judgeFailure,
   messageOf,
 } from '@settee/kit/internal'
-import { runRequest, sleep } from '@settee/kit/internal'
+import { runRequest, sleep, throwReturnedFailure } from '@settee/kit/internal'
 import type { BackoffOptions, Timer } from '@settee/kit/internal'
 import { lossReason } from '../core/suspects.ts'
 import { mqError } from '../errors.ts'
@@ -354,9 +354,14 @@ export class Consumer<Body> {
     const isLastAttempt =
       failure !== undefined || attempt >= lastAttemptOf(job.delivery, this.#rules)
     const message = new HandledMessage(job, this.#reception, isLastAttempt)
-    if (failure === undefined && wrappers?.isEmpty !== false) return handler(body, message)
+    if (failure === undefined && wrappers?.isEmpty !== false)
+      return throwReturnedFailure(handler(body, message))
     const work = (): unknown =>
-      failure === undefined ? handler(body, message) : onFailure!(body, message, new Error(failure))
+      throwReturnedFailure(
+        failure === undefined
+          ? handler(body, message)
+          : onFailure!(body, message, new Error(failure)),
+      )
     if (wrappers === undefined) return work()
     const { id, topic: name } = message
     return wrappers.run({ kind: 'consumer', name, id, attempt, isLastAttempt, payload: body }, work)

@@ -3,7 +3,7 @@ import { applicationContext, defineModule, handlerWrappersOf } from '@settee/boo
 import { isFromContext, type AppContext } from '@settee/boot/internal'
 import type { FromContext, Module } from '@settee/boot/internal'
 import { checkOptionNames, countRange, isSetteeError, messageOf } from '@settee/kit/internal'
-import { numberOption } from '@settee/kit/internal'
+import { numberOption, throwReturnedFailure } from '@settee/kit/internal'
 import { defaultPolicy, defaultTiming, hasSchedule, specOf } from '../core/options.ts'
 import type { JobOptions, Spec } from '../core/options.ts'
 import { badOption } from '../errors.ts'
@@ -151,7 +151,8 @@ function createHandler(
   ) as [Handler<unknown> & BatchHandler<unknown>, FailureHandler<unknown> | undefined]
   // The runner of a saga or workflow wraps each of its steps instead.
   if (managerOf(name) !== undefined) return handler
-  const handle = batch === undefined ? handler : new Batches(handler, batch, ctx.clock).add
+  const checked = (runs: unknown): unknown => throwReturnedFailure(handler(runs as never))
+  const handle = batch === undefined ? checked : new Batches(checked, batch, ctx.clock).add
   const wrappers = handlerWrappersOf(ctx)
   return (run) => {
     const reason = HandledRun.attemptOf(run).start.details?.failureReason
@@ -172,7 +173,7 @@ async function callOnFailure(
   run: Run<unknown>,
   reason: string,
 ): Promise<void> {
-  await onFailure(run, new Error(reason))
+  await throwReturnedFailure(onFailure(run, new Error(reason)))
 }
 
 async function checkDefaultPayload(job: Job<unknown>, { name, payload }: Offer): Promise<void> {
