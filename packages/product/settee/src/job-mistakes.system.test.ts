@@ -114,3 +114,15 @@ suite('retryAfter and refuse that are returned', () => {
     }
   }
 })
+
+test('a transaction cannot change a job that nobody has declared', async (t) => {
+  const shop = await start(t, recording('mail')[0])
+  await shop.enqueue('mial')
+  for (const change of [shop.pause, shop.resume, (name) => shop.setConcurrency(name, 2)]) {
+    await shop.commit(() => assert.rejects(change('mial'), { code: 'SETTEE_JOB_NOT_FOUND' }))
+    await shop.commit(() => change('mail'))
+  }
+  await shop.commit(() => shop.cancel('mial', { status: 'all' }))
+  await shop.advance(1000)
+  assert.equal((await shop.counts('mial')).cancelled, 1)
+})

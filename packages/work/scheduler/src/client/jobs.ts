@@ -55,7 +55,10 @@ function createJobs(ctx: AppContext, enqueuer: ReturnType<typeof jobClientOf>): 
       return sendNow(job, request)
     }
     // After the commit, it would be too late to refuse.
-    if (isJobWide(request)) await sendNow(job, { kind: 'checkRight' })
+    if (isJobWide(request)) {
+      const needsDeclaration = ['pause', 'resume', 'setConcurrency'].includes(request.kind)
+      await sendNow(job, { kind: 'checkRight', needsDeclaration })
+    }
     // The branch may be confirmed after later enqueues, which it must leave alone.
     const bound = request.kind === 'cancelMany' && {
       lastNumbers: (await caller.bulk(jobClientExchanges.counts, { job }, 0)).lastNumbers,

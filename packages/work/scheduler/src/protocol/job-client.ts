@@ -49,7 +49,8 @@ export const firingSelections = ['all', 'waiting', 'dead'] as const
 export type Change =
   | { readonly kind: 'cancel' | 'retry'; readonly id: string }
   | { readonly kind: 'cancelKey' | 'removeSchedule'; readonly key: string }
-  | { readonly kind: 'pause' | 'resume' | 'retryDead' | 'checkRight' }
+  | { readonly kind: 'pause' | 'resume' | 'retryDead' }
+  | { readonly kind: 'checkRight'; readonly needsDeclaration: boolean }
   | { readonly kind: 'setConcurrency'; readonly concurrency: number }
   | (ValueOf<typeof scheduleChange> & { readonly kind: 'upsertSchedule' })
   | (ValueOf<typeof cancelMany> & { readonly kind: 'cancelMany' })
@@ -63,7 +64,7 @@ const [byId, byKey, plain] = [struct({ id: text }), struct({ key: text }), struc
 const change = variants<Change>({
   cancel: byId, retry: byId, cancelKey: byKey, removeSchedule: byKey, pause: plain, resume: plain,
   retryDead: plain, setConcurrency: struct({ concurrency: uint }), upsertSchedule: scheduleChange, cancelMany,
-  checkRight: plain,
+  checkRight: struct({ needsDeclaration: flag }),
 })
 
 /** Whether the change reaches what other services have enqueued, and so needs the right `run`. */

@@ -72,6 +72,7 @@ export class JobChanges {
         return counts.reduce((sum, one) => sum + one, 0)
       }
       case 'checkRight':
+        if (change.needsDeclaration) this.#requireDeclared(job)
         return 0
       case 'upsertSchedule':
         return this.#inTurn(`${job}/${change.key}`, () => schedules.upsert(job, change, rights))
@@ -132,11 +133,15 @@ export class JobChanges {
     }
   }
 
+  #requireDeclared(name: string): Job {
+    const job = this.#scheduler.state.jobs.get(name)
+    if (job?.version) return job
+    throw jobError('SETTEE_JOB_NOT_FOUND', `no application has declared job "${name}" yet`)
+  }
+
   async #changeDefinition(name: string, change: Change, { owner }: JobRights): Promise<number> {
-    const { catalog, peers, log, state } = this.#scheduler
-    const job = state.jobs.get(name)
-    if (!job?.version)
-      throw jobError('SETTEE_JOB_NOT_FOUND', `no application has declared job "${name}" yet`)
+    const { catalog, peers, log } = this.#scheduler
+    const job = this.#requireDeclared(name)
     const isChanged =
       change.kind === 'setConcurrency'
         ? job.policy.concurrency !== change.concurrency
