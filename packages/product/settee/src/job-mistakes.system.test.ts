@@ -126,3 +126,36 @@ test('a transaction cannot change a job that nobody has declared', async (t) => 
   await shop.advance(1000)
   assert.equal((await shop.counts('mial')).cancelled, 1)
 })
+
+suite('the third argument of enqueueMany', () => {
+  test('applies to the items that have no such option', async (t) => {
+    const [module, seen] = recording('mail')
+    const shop = await start(t, module)
+    const items = [
+      { payload: 'shared' },
+      { payload: 'undefined', delayMs: undefined },
+      { payload: 'delay', delayMs: 0 },
+      { payload: 'time', at: new Date(1000) },
+    ]
+    await shop.enqueueMany('mail', items, { delayMs: hourMs })
+    await shop.advance(1000)
+    assert.deepEqual(new Set(seen), new Set(['delay', 'time']))
+    assert.equal((await shop.counts('mail')).deferred, 2)
+  })
+
+  test('is checked before anything is stored', async (t) => {
+    const shop = await start(t)
+    const cases = [
+      [{}, { id: 'a' }, /cannot share an id/],
+      [{}, { delay: 5 }, /did you mean delayMs/],
+      [{}, { payload: 5 }, /no option "payload"/],
+      [{}, 5000, /must be an object/],
+      [{ key: undefined }, { key: 'k', unique: 'waiting' }, /key must be/],
+    ]
+    for (const [item, options, message] of cases) {
+      const enqueuing = shop.enqueueMany('mail', [{}, item], options)
+      await assert.rejects(enqueuing, { code: 'SETTEE_JOB_BAD_OPTION', message })
+    }
+    assert.equal((await shop.counts('mail')).waiting, 0)
+  })
+})

@@ -49,6 +49,28 @@ export function checkEnqueueOptions(job: string, options: JobEnqueueOptions): vo
   if (debounce !== undefined) checkDebounce(options)
 }
 
+export function checkSharedOptions(shared: JobEnqueueOptions): void {
+  if (typeof shared !== 'object' || shared === null || Array.isArray(shared))
+    throw badOption('the options of enqueueMany() must be an object, such as { delayMs: 5000 }')
+  checkOptionNames('enqueueMany()', shared, enqueueNames, badOption)
+  if (shared.id !== undefined)
+    throw badOption('the items of enqueueMany() cannot share an id; write [{ payload, id }]')
+}
+
+/** Fills in what the item leaves undefined. A time of its own replaces both `at` and `delayMs`. */
+export function addSharedOptions<Item extends JobEnqueueOptions>(
+  item: Item,
+  shared: JobEnqueueOptions,
+): Item {
+  const hasTime = (item.at ?? item.delayMs) !== undefined
+  const inherited = Object.entries(shared).filter(([name]) => {
+    if (name === 'at' || name === 'delayMs') return !hasTime
+    // An undefined key stays, so that it is refused.
+    return name === 'key' ? !('key' in item) : item[name as keyof Item] === undefined
+  })
+  return inherited.length === 0 ? item : { ...item, ...Object.fromEntries(inherited) }
+}
+
 function checkDebounce({ key, debounce, delayMs, at }: JobEnqueueOptions): void {
   if (key === undefined || typeof debounce !== 'object' || debounce?.delayMs === undefined)
     throw badOption(

@@ -11,7 +11,8 @@ import { jobClientExchanges } from '../protocol/job-client.ts'
 import { managerOf, parseJobName } from '../protocol/job-name.ts'
 import { stampOf } from '../protocol/stamp.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
-import { buildCall, checkEnqueueOptions, throttledIdOf } from './enqueue-options.ts'
+import { addSharedOptions, buildCall, checkEnqueueOptions } from './enqueue-options.ts'
+import { checkSharedOptions, throttledIdOf } from './enqueue-options.ts'
 import { describeDrop, JobBranches, type Join, type SignalBranches } from './job-branch.ts'
 import type { EnqueueItem, Enqueued, JobEnqueueOptions } from './job-client-types.ts'
 import { encodePayload, jobOf, validatePayload, type Job } from './job.ts'
@@ -78,9 +79,10 @@ export class Enqueuer {
   readonly enqueueMany = (
     job: Job<unknown> | string,
     items: readonly EnqueueItem<unknown>[],
+    shared: JobEnqueueOptions = {},
   ): Promise<Enqueued[]> => {
     const context = currentContext()
-    return trackWork('an enqueue of jobs', this.#enqueueMany(job, items, context), context)
+    return trackWork('an enqueue of jobs', this.#enqueueMany(job, items, shared, context), context)
   }
 
   /** Records that the running attempt, if there is one, cancels firings of this job. */
@@ -120,12 +122,15 @@ export class Enqueuer {
 
   async #enqueueMany(
     jobOrName: Job<unknown> | string,
-    items: readonly EnqueueItem<unknown>[],
+    given: readonly EnqueueItem<unknown>[],
+    shared: JobEnqueueOptions,
     context: RequestContext,
   ): Promise<Enqueued[]> {
     const job = jobOf(jobOrName)
-    if (!Array.isArray(items as unknown) || items.some((one) => typeof one !== 'object' || !one))
+    if (!Array.isArray(given as unknown) || given.some((one) => typeof one !== 'object' || !one))
       throw badOption('write enqueueMany(job, [{ payload }, { payload }])')
+    checkSharedOptions(shared)
+    const items = given.map((item) => addSharedOptions(item, shared))
     const drafts: Draft[] = []
     try {
       for (const { payload, ...options } of items)

@@ -144,7 +144,7 @@ export interface Jobs {
   ) => Promise<Enqueued>
   /**
    * Enqueues the items in their order, and stores none if one of them is invalid. Inside `tx.run`,
-   * all or none are stored.
+   * all or none are stored. `options` apply to all items, and an item's own options override them.
    *
    * @throws like `enqueue`. If some items may have been stored, `details.remaining` has all that are
    *   not confirmed, with ids that make it safe to pass them again.
@@ -152,6 +152,7 @@ export interface Jobs {
   readonly enqueueMany: <Payload = unknown>(
     job: JobName<Payload>,
     items: readonly EnqueueItem<NoInfer<Payload>>[],
+    options?: Omit<JobEnqueueOptions, 'id'> & { readonly id?: never },
   ) => Promise<Enqueued[]>
   /** Returns undefined if the firing is unknown, or has ended and is no longer kept. */
   readonly status: <Payload = unknown>(
