@@ -89,7 +89,7 @@ suite('retryAfter and refuse that are returned', () => {
       return [orchestrate(saga), (shop) => sagas(shop.app.context).start(saga, 1)]
     },
     workflow(handle) {
-      const workflow = defineWorkflow('order', (flow, _: number) => flow.step('pay', handle))
+      const workflow = defineWorkflow('order', (flow, _input: number) => flow.step('pay', handle))
       return [orchestrate(workflow), (shop) => workflows(shop.app.context).start(workflow, 1)]
     },
   }
@@ -158,4 +158,25 @@ suite('the third argument of enqueueMany', () => {
     }
     assert.equal((await shop.counts('mail')).waiting, 0)
   })
+})
+
+test('changes without a count resolve to undefined', async (t) => {
+  const shop = await start(t, recording('mail')[0])
+  assert.equal(await shop.pause('mail'), undefined)
+  assert.equal(await shop.resume('mail'), undefined)
+  assert.equal(await shop.setConcurrency('mail', 2), undefined)
+  assert.equal(await shop.upsertSchedule('mail', 'ada', { cron: '0 6 * * *' }), undefined)
+})
+
+test('an undefined option of an enqueue counts as left out', async (t) => {
+  const [module, seen] = recording('mail')
+  const shop = await start(t, module)
+  const names =
+    'id delayMs at priority limitKey unique debounce throttleMs maxAttempts backoff timeoutMs'
+  const options = Object.fromEntries(names.split(' ').map((name) => [name, undefined]))
+  await shop.enqueue('mail', 1, options)
+  await shop.enqueueMany('mail', [{ payload: 2, ...options }], options)
+  await shop.enqueue('mail', 3, { key: 'k', debounce: { delayMs: 100, maxDelayMs: undefined } })
+  await shop.advance(1000)
+  assert.deepEqual(seen, [1, 2, 3])
 })

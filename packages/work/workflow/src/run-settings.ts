@@ -19,7 +19,7 @@ const maxRestartBytes = 2 ** 16
 /** Returns undefined if neither option is given. */
 export function readRunSettings(
   job: string,
-  { id, ifEnded, timeoutMs }: WorkflowRunOptions & { readonly id?: string },
+  { id, ifEnded, timeoutMs }: WorkflowRunOptions & { readonly id?: string | undefined },
 ): RunSettings | undefined {
   if (ifEnded === undefined && timeoutMs === undefined) return undefined
   if (isExternalJob(job)) throw badOption('a Dapr workflow takes neither ifEnded nor timeoutMs')

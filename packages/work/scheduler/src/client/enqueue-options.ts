@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import { checkOptionNames, describeContent, numberOption } from '@settee/kit/internal'
 import type { OptionNames, RequestContext } from '@settee/kit/internal'
 import { checkRetryOptions, instantOf, priorityRange, spanRange } from '../core/options.ts'
+import type { JobOptions } from '../core/options.ts'
 import { badOption } from '../errors.ts'
 import { checkKey } from '../protocol/call.ts'
 import { managerOf } from '../protocol/job-name.ts'
@@ -142,6 +143,6 @@ function addHeaders(trace: string, options: JobEnqueueOptions): string {
   return JSON.stringify({
     ...JSON.parse(trace || '{}'),
     [limitKeyHeader]: limitKey === undefined ? undefined : checkLimitKey(limitKey),
-    [retryHeader]: hasRetryOptions ? checkRetryOptions(options) : undefined,
+    [retryHeader]: hasRetryOptions ? checkRetryOptions(options as JobOptions) : undefined,
   })
 }

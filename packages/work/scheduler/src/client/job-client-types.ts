@@ -11,40 +11,45 @@ export interface EnqueueOptions {
    * job was due, and that of a saga or workflow while the archive has it. By default, a step, job
    * or consumer derives an id that its next attempt repeats, and other code generates one.
    */
-  readonly id?: string
+  readonly id?: string | undefined
   /** Delay before the job fires. In a transaction it counts from the commit. */
-  readonly delayMs?: number
+  readonly delayMs?: number | undefined
   /** The earliest time to fire, by the scheduler's clock. */
-  readonly at?: Date | string
+  readonly at?: Date | string | undefined
   /** From 1 to 9; higher runs first. Default: the priority of the job. */
-  readonly priority?: number
+  readonly priority?: number | undefined
 }
 
 /** Options of {@link Jobs.enqueue}. `maxAttempts`, `backoff` and `timeoutMs` override the job's. */
-export interface JobEnqueueOptions
-  extends EnqueueOptions, Pick<JobOptions, 'maxAttempts' | 'backoff' | 'timeoutMs'> {
+export interface JobEnqueueOptions extends EnqueueOptions {
+  readonly maxAttempts?: number | undefined
+  readonly backoff?: JobOptions['backoff'] | undefined
+  readonly timeoutMs?: number | undefined
   /** The key under which the job's `limit` counts this firing and its follow-up jobs. */
-  readonly limitKey?: string
+  readonly limitKey?: string | undefined
   /**
    * What `unique`, `debounce` or `throttleMs` goes by, in up to 200 characters. Unlike an id, a key
-   * can be used again. For `unique` and `throttleMs` the default is the payload.
+   * can be used again. For `unique` and `throttleMs` the default is the payload. They refuse a key that
+   * is present but undefined, which probably comes from a missing field.
    */
   readonly key?: string
   /**
    * Stores nothing while a firing with this key has not started (`waiting`), or has not succeeded,
    * died or been cancelled (`unfinished`). The first payload stays.
    */
-  readonly unique?: 'waiting' | 'unfinished'
+  readonly unique?: 'waiting' | 'unfinished' | undefined
   /**
    * Fires once no enqueue with this key has come for `delayMs`, and at the latest `maxDelayMs` after
    * the first one, by default ten times `delayMs`. The newest payload runs.
    */
-  readonly debounce?: { readonly delayMs: number; readonly maxDelayMs?: number }
+  readonly debounce?:
+    | { readonly delayMs: number; readonly maxDelayMs?: number | undefined }
+    | undefined
   /**
    * Stores only the first enqueue with this key in each period of this length, up to a day. The
    * periods count from the Unix epoch, by the caller's clock.
    */
-  readonly throttleMs?: number
+  readonly throttleMs?: number | undefined
 }
 
 /** The result of {@link Jobs.enqueue}. */
@@ -152,7 +157,7 @@ export interface Jobs {
   readonly enqueueMany: <Payload = unknown>(
     job: JobName<Payload>,
     items: readonly EnqueueItem<NoInfer<Payload>>[],
-    options?: Omit<JobEnqueueOptions, 'id'> & { readonly id?: never },
+    options?: Omit<JobEnqueueOptions, 'id'> & { readonly id?: undefined },
   ) => Promise<Enqueued[]>
   /** Returns undefined if the firing is unknown, or has ended and is no longer kept. */
   readonly status: <Payload = unknown>(

@@ -72,6 +72,13 @@ function createJobs(ctx: AppContext, enqueuer: ReturnType<typeof jobClientOf>): 
     return trackWork('a change of a job', Promise.try(run))
   }
 
+  function apply(job: JobName, build: () => Change | Promise<Change>): Promise<void> {
+    const run = async (name = nameOf(job)): Promise<void> => {
+      await send(name, await build())
+    }
+    return trackWork('a change of a job', Promise.try(run))
+  }
+
   const client: Jobs = {
     enqueue: enqueueWith.bind(undefined, undefined) as Jobs['enqueue'],
     enqueueMany,
@@ -90,11 +97,11 @@ function createJobs(ctx: AppContext, enqueuer: ReturnType<typeof jobClientOf>): 
         return request
       }),
     retry: (job, firings) => change(job, () => buildRetry(firings)),
-    pause: (job) => change(job, () => ({ kind: 'pause' })) as Promise<never>,
-    resume: (job) => change(job, () => ({ kind: 'resume' })) as Promise<never>,
-    setConcurrency: (job, count) => change(job, () => buildConcurrency(count)) as Promise<never>,
+    pause: (job) => apply(job, () => ({ kind: 'pause' })),
+    resume: (job) => apply(job, () => ({ kind: 'resume' })),
+    setConcurrency: (job, count) => apply(job, () => buildConcurrency(count)),
     upsertSchedule: (job, key, options) =>
-      change(job, () => buildSchedule(ctx, jobOf(job), key, options)) as Promise<never>,
+      apply(job, () => buildSchedule(ctx, jobOf(job), key, options)),
     removeSchedule: (job, key) =>
       change(job, (name) => {
         scheduleNameOf(name, key)

@@ -129,7 +129,7 @@ export interface Workflows {
 /** The options of every call that can start a workflow. They apply only if it does. */
 export interface WorkflowRunOptions {
   /** From 1 to 9; higher runs first. */
-  readonly priority?: number
+  readonly priority?: number | undefined
   /** Starts another run if the workflow with this id has ended. Not inside `tx.run`. */
   readonly ifEnded?: 'restart'
   /** With `ifEnded`: a call that is repeated with this id starts no further run. */
