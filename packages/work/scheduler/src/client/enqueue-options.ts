@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import { checkOptionNames, describeContent, numberOption } from '@settee/kit/internal'
 import type { OptionNames, RequestContext } from '@settee/kit/internal'
 import { checkRetryOptions, instantOf, priorityRange, spanRange } from '../core/options.ts'
+import type { JobOptions } from '../core/options.ts'
 import { badOption } from '../errors.ts'
 import { checkKey } from '../protocol/call.ts'
 import { managerOf } from '../protocol/job-name.ts'
@@ -47,6 +48,28 @@ export function checkEnqueueOptions(job: string, options: JobEnqueueOptions): vo
   if (throttleMs !== undefined && id !== undefined)
     throw badOption('throttleMs chooses the id itself; leave id out')
   if (debounce !== undefined) checkDebounce(options)
+}
+
+export function checkSharedOptions(shared: JobEnqueueOptions): void {
+  if (typeof shared !== 'object' || shared === null || Array.isArray(shared))
+    throw badOption('the options of enqueueMany() must be an object, such as { delayMs: 5000 }')
+  checkOptionNames('enqueueMany()', shared, enqueueNames, badOption)
+  if (shared.id !== undefined)
+    throw badOption('the items of enqueueMany() cannot share an id; write [{ payload, id }]')
+}
+
+/** Fills in what the item leaves undefined. A time of its own replaces both `at` and `delayMs`. */
+export function addSharedOptions<Item extends JobEnqueueOptions>(
+  item: Item,
+  shared: JobEnqueueOptions,
+): Item {
+  const hasTime = (item.at ?? item.delayMs) !== undefined
+  const inherited = Object.entries(shared).filter(([name]) => {
+    if (name === 'at' || name === 'delayMs') return !hasTime
+    // An undefined key stays, so that it is refused.
+    return name === 'key' ? !('key' in item) : item[name as keyof Item] === undefined
+  })
+  return inherited.length === 0 ? item : { ...item, ...Object.fromEntries(inherited) }
 }
 
 function checkDebounce({ key, debounce, delayMs, at }: JobEnqueueOptions): void {
@@ -120,6 +143,6 @@ function addHeaders(trace: string, options: JobEnqueueOptions): string {
   return JSON.stringify({
     ...JSON.parse(trace || '{}'),
     [limitKeyHeader]: limitKey === undefined ? undefined : checkLimitKey(limitKey),
-    [retryHeader]: hasRetryOptions ? checkRetryOptions(options) : undefined,
+    [retryHeader]: hasRetryOptions ? checkRetryOptions(options as JobOptions) : undefined,
   })
 }

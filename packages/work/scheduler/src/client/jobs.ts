@@ -55,7 +55,10 @@ function createJobs(ctx: AppContext, enqueuer: ReturnType<typeof jobClientOf>): 
       return sendNow(job, request)
     }
     // After the commit, it would be too late to refuse.
-    if (isJobWide(request)) await sendNow(job, { kind: 'checkRight' })
+    if (isJobWide(request)) {
+      const needsDeclaration = ['pause', 'resume', 'setConcurrency'].includes(request.kind)
+      await sendNow(job, { kind: 'checkRight', needsDeclaration })
+    }
     // The branch may be confirmed after later enqueues, which it must leave alone.
     const bound = request.kind === 'cancelMany' && {
       lastNumbers: (await caller.bulk(jobClientExchanges.counts, { job }, 0)).lastNumbers,
@@ -66,6 +69,13 @@ function createJobs(ctx: AppContext, enqueuer: ReturnType<typeof jobClientOf>): 
 
   function change(job: JobName, build: (name: string) => Change | Promise<Change>) {
     const run = async (name = nameOf(job)) => send(name, await build(name))
+    return trackWork('a change of a job', Promise.try(run))
+  }
+
+  function apply(job: JobName, build: () => Change | Promise<Change>): Promise<void> {
+    const run = async (name = nameOf(job)): Promise<void> => {
+      await send(name, await build())
+    }
     return trackWork('a change of a job', Promise.try(run))
   }
 
@@ -80,13 +90,18 @@ function createJobs(ctx: AppContext, enqueuer: ReturnType<typeof jobClientOf>): 
     counts: async (job) => reader.counts(nameOf(job)),
     list: async (job, options) => (await reader.list(nameOf(job), options)) as never,
     listSchedules: async (job, page) => (await reader.listSchedules(nameOf(job), page)) as never,
-    cancel: (job, firings) => change(job, () => buildCancel(firings)),
+    cancel: (job, firings) =>
+      change(job, (name) => {
+        const request = buildCancel(firings)
+        enqueuer.noteCancel(name)
+        return request
+      }),
     retry: (job, firings) => change(job, () => buildRetry(firings)),
-    pause: (job) => change(job, () => ({ kind: 'pause' })) as Promise<never>,
-    resume: (job) => change(job, () => ({ kind: 'resume' })) as Promise<never>,
-    setConcurrency: (job, count) => change(job, () => buildConcurrency(count)) as Promise<never>,
+    pause: (job) => apply(job, () => ({ kind: 'pause' })),
+    resume: (job) => apply(job, () => ({ kind: 'resume' })),
+    setConcurrency: (job, count) => apply(job, () => buildConcurrency(count)),
     upsertSchedule: (job, key, options) =>
-      change(job, () => buildSchedule(ctx, jobOf(job), key, options)) as Promise<never>,
+      apply(job, () => buildSchedule(ctx, jobOf(job), key, options)),
     removeSchedule: (job, key) =>
       change(job, (name) => {
         scheduleNameOf(name, key)
