@@ -64,7 +64,7 @@ it('an unknown name is refused with the list of known names', () => {
   const mistakes = [
     [
       ['nothing'],
-      /npm run sim does not know "nothing"; choose one of: cluster, consensus, kv, mq, mq-database, naive-programs, partitions, raft, registry, replication, saga, scheduler, scheduler-eviction, state, tx, workflow, workflow-features/,
+      /npm run sim does not know "nothing"; choose one of: cluster, consensus, job-features, kv, mq, mq-database, naive-programs, partitions, raft, registry, replication, saga, scheduler, scheduler-eviction, state, tx, workflow, workflow-features/,
     ],
     [['tx', '--mutant', 'nothing'], /no mutant is called nothing; there are .*commit-keeps-locks/],
     [['tx', '--seeds', '0'], /--seeds must be a whole number from 1 on, not 0/],
