@@ -62,8 +62,8 @@ test('policies', async (t) => {
   })
 
   await t.test('a timeout ends an attempt', async () => {
-    const { call } = await startCaller({ timeouts: { short: 20 } }, { timeout: 'short' })
-    assert.match(await (await call('hang')).text(), /20 ms/)
+    const { call } = await startCaller({ timeouts: { short: 500 } }, { timeout: 'short' })
+    assert.match(await (await call('hang')).text(), /500 ms/)
   })
 
   await t.test('a breaker opens for one method, ends the retries, and closes again', async () => {

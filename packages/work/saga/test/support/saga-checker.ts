@@ -28,6 +28,7 @@ class Course {
   readonly errors = new Map<number, StepError>()
   /** How many attempts are known to have had no effect. */
   failedCount = 0
+  uncounted = 0
   /** How many attempts followed an error that ends the attempts. */
   forcedCount = 0
   hasEndedAttempts = false
@@ -195,7 +196,7 @@ export class SagaChecker {
     )
   }
 
-  #onStepFailed({ key, maxAttempts }: Leaf, { status, error, retryMs }: End): void {
+  #onStepFailed({ key, maxAttempts }: Leaf, { status, error, retryMs, isUncounted }: End): void {
     const course = this.#of(key)
     const attempt = course.tokens.length
     const thrown = course.errors.get(attempt)
@@ -207,8 +208,11 @@ export class SagaChecker {
       status === (hadNoEffect ? 'failed' : 'unknown'),
       'the outcome of an error is unknown, unless every attempt was refused',
     )
+    // A clean shutdown uses no attempt.
+    if (isUncounted) course.uncounted++
+    const hasAttemptsLeft = isUncounted === true || attempt - course.uncounted < maxAttempts
     this.#check(
-      (retryMs !== undefined) === (meaning === 'temporary' && attempt < maxAttempts),
+      (retryMs !== undefined) === (meaning === 'temporary' && hasAttemptsLeft),
       'a step uses its remaining attempts only after a temporary error',
     )
     if (hadNoEffect) course.failedCount++

@@ -36,6 +36,8 @@ export class AttemptModel {
   readonly #firstTokens = new Map<number, number>()
   /** Tokens of workers that were rightly declared dead. */
   readonly orphans = new Set<number>()
+  /** The orphans whose worker had said that it is stopping. */
+  readonly drained = new Set<number>()
   /** The placeholders of the runs that were reserved before the journal had created them, by token. */
   readonly reserved = new Map<number, ShardRun>()
 
@@ -103,9 +105,12 @@ export class AttemptModel {
       ending === 'abandoned'
         ? atMs >= attempt.abandonMs
         : ending === 'lost' && this.orphans.has(token)
+    // A clean shutdown uses no attempt, unless the job has only one.
+    const isShutDown = attempt.truth === 'lost' || this.drained.has(token)
+    const isGivenBack = ending === 'released' && isShutDown && policy.maxAttempts > 1
     world.check(attempt.ending === 'running', 'an attempt ends only once', name)
     world.check(
-      isFenced || ending === attempt.truth,
+      isFenced || isGivenBack || ending === attempt.truth,
       'only its own worker decides the outcome of an attempt',
       name,
     )

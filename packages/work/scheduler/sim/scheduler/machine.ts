@@ -268,8 +268,12 @@ export class Machine {
     if (kind === 'fire') times.onPlanned(audited.jobs.get(content.job)!, content, now)
     else if (kind === 'start') places.onStart(content)
     else if (kind === 'split') places.onSplit(content)
-    else if (kind === 'end' && places.onEnd(content)) attempts.orphans.add(content.token)
-    else if (kind === 'due' && state.firings.has(content.firing)) {
+    else if (kind === 'end') {
+      const isDraining = places.isDraining(content.token)
+      if (!places.onEnd(content)) return
+      attempts.orphans.add(content.token)
+      if (isDraining) attempts.drained.add(content.token)
+    } else if (kind === 'due' && state.firings.has(content.firing)) {
       const firing = state.firings.get(content.firing)!
       // A run that awaits new code is due when a worker starts.
       const awaitsCode = firing.history?.problemJson.includes('"awaitsNewCode":true') === true

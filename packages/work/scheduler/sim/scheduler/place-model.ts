@@ -120,6 +120,10 @@ export class PlaceModel {
     this.#world.count('splits')
   }
 
+  isDraining(token: number): boolean {
+    return !this.#seen(this.#places.get(token)!.worker).takesRuns
+  }
+
   /** Returns whether the attempt's worker may be declared dead. */
   onEnd({ run: id, token, ending, pauseMs }: Content<'end'>): boolean {
     const { run: placed, worker } = this.#places.get(token)!
