@@ -31,6 +31,8 @@ test('a login at the provider returns to the page of a link, with the role of th
   }
 
   const ada = await logIn('ada-operator', '/services')
+  // The dialog asks for a name until the page knows its user.
+  await ada.getByText('ada@example.com · ').waitFor()
   await confirm(await openDialog(ada, 'Pause pushes'))
   const [change] = (await admin.ask('v1/system/changes')).json<Change[]>()
   assert.partialDeepStrictEqual(change, { by: 'oidc:ada@example.com', method: 'pause' })
