@@ -115,6 +115,22 @@ suite('retryAfter and refuse that are returned', () => {
   }
 })
 
+test('an enqueue after a cancellation is refused if the earlier outcome is no longer stored', async (t) => {
+  const errors = []
+  const shop = await start(
+    t,
+    schedule('plan', { maxAttempts: 2 }, async ({ attempt }) => {
+      await shop.cancel('remind', { status: 'deferred' })
+      if (attempt === 2) t.mock.method(shop.scheduler.jobFirings, 'find', async () => undefined)
+      await shop.enqueue('remind', 1, { delayMs: hourMs }).catch(({ code }) => errors.push(code))
+      if (attempt === 1) throw new Error('no')
+    }),
+  )
+  await shop.enqueue('plan')
+  await shop.advance(3000)
+  assert.deepEqual(errors, ['SETTEE_JOB_REFUSED'])
+})
+
 test('a transaction cannot change a job that nobody has declared', async (t) => {
   const shop = await start(t, recording('mail')[0])
   await shop.enqueue('mial')

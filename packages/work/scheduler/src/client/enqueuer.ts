@@ -233,7 +233,11 @@ export class Enqueuer {
         { job, id: result.id },
         0,
       )
-      if (view?.status !== 'cancelled' && !view?.isCancelling) return result
+      if (view === undefined) {
+        const message = `firing "${result.id}" of job "${job}" has ended, and whether it ran or was cancelled is no longer stored; to enqueue it again, pass a new id`
+        throw jobError('SETTEE_JOB_REFUSED', message, { details: { id: result.id } })
+      }
+      if (view.status !== 'cancelled' && !view.isCancelling) return result
       draft.call = { ...draft.call, id: `${id}.${ordinal}` }
       draft.span?.set('job.key', draft.call.id)
     }
